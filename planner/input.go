@@ -52,6 +52,12 @@ type Input struct {
 	VolumesDenied []string
 	// LeaveClaims: disks that are given up there may keep the names of their claims.
 	LeaveClaims bool
+	// Offers has what the clusters said whose volumes change (StorageAsks).
+	Offers map[string]regions.StorageOffer
+	// NewDisks: no volume grows; the StatefulSets get the volume templates of the topology, for `quorate replace --all`.
+	NewDisks bool
+	// RestartToGrow: replicas may be restarted if their driver enlarges no volume that is mounted.
+	RestartToGrow bool
 	// DataVersion is the version of the database's data, such as 26.2, if the database was asked for it (DowngradeAsks).
 	DataVersion string
 	// Backup is what is known about the latest backup, if rollout.requireBackup asks for one.

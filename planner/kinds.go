@@ -43,6 +43,9 @@ const (
 	KindWithdraw    Kind = "withdraw"    // delete what quorate made in a cluster that leaves, but for its disks
 	KindForget      Kind = "forget"      // take that cluster off the records of the others
 	KindDiscard     Kind = "discard"     // delete disks that replicas have given up
+	KindGrow        Kind = "grow"        // enlarge a volume, and wait until its file system has grown
+	KindRemount     Kind = "remount"     // restart a replica whose volumes grow only while they are not mounted
+	KindRemake      Kind = "remake"      // make a StatefulSet anew around its pods, with other volume templates
 )
 
 // The hooks of a step.
@@ -115,6 +118,10 @@ type Traits struct {
 	Erases bool
 	// KeepsDisks: it gives volumes other claims, unless its payload says LeaveClaims.
 	KeepsDisks bool
+	// Resizes: it changes the size of a volume, or may delete a StatefulSet around its pods: that takes the rights of mode resize.
+	Resizes bool
+	// Orphans: its StatefulSet may be gone for a while, and its pods run on.
+	Orphans bool
 	// First: it runs before the run has its lock, since the lock needs a namespace.
 	First bool
 	// Overlay: it applies objects of the overlay, and records which.

@@ -52,6 +52,11 @@ func (p *Plan) Leaving() []regions.ReplicaID {
 	return out
 }
 
+// Resizes reports whether the plan changes the size of a volume in a cluster, or of those that a StatefulSet makes there.
+func (p *Plan) Resizes(cluster string) bool {
+	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Traits().Resizes && s.Cluster == cluster })
+}
+
 // Rights returns the mode of `quorate rbac` that grants what the plan needs.
 func (p *Plan) Rights() string {
 	for _, s := range p.Steps {

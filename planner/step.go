@@ -84,6 +84,11 @@ type Payload struct {
 	Leavers []string `json:"leavers,omitempty"`
 	// LeaveClaims: disks that are given up keep the names of their claims (shrink).
 	LeaveClaims bool `json:"leaveClaims,omitempty"`
+	// Claim is the volume claim that is enlarged, and Size what it asks for afterwards (grow).
+	Claim string `json:"claim,omitempty"`
+	Size  string `json:"size,omitempty"`
+	// Remounts: a later step restarts the replica if its file system does not grow while it is mounted (grow).
+	Remounts bool `json:"remounts,omitempty"`
 }
 
 // Condition is what a step waits for.

@@ -96,6 +96,10 @@ type StatefulSetState struct {
 	// CreateFailure says why the controller could not create a pod, and when that last happened. It is empty if all pods exist,
 	// or if the controller has not said why.
 	CreateFailure string
+	// Volumes are its volumeClaimTemplates.
+	Volumes []VolumeTemplate
+	// AppliedBy is the tool that applies it again and again, going by its marks and field managers: Argo CD or Flux; empty: none.
+	AppliedBy string
 	// TemplateWriters are the fields of the pod template that managers other than quorate's own have set.
 	TemplateWriters []FieldConflict
 	// Epoch is the number of the last run that marked the StatefulSet as its own (Term); 0: none did.
@@ -149,6 +153,10 @@ type ClaimState struct {
 	UID   string
 	Phase string // Pending, Bound, Lost
 	Size  string // the requested size, such as 10Gi
+	// Capacity is the size of its file system (status.capacity); empty: it has no volume yet. Class is its StorageClass.
+	Capacity, Class string
+	// Resize is set while Capacity is less than Size. What only Events tell is missing from a watch.
+	Resize Resize
 	// Terminating: it is being deleted, which completes once no pod uses it any more (GoingClaims).
 	Terminating bool
 	Volume      string // the name of its PersistentVolume; empty: it has none yet

@@ -36,7 +36,7 @@ func (l locked) writers() Ports {
 	p.Evictions, p.Credentials, p.Faults, p.Removal = lockedEvictions{l}, lockedCredentials{l}, lockedFaults{l}, lockedRemoval{l}
 	p.Certificates, p.HandingOn = lockedCertificates{l}, lockedCertificates{l}
 	p.MemberLists, p.Volumes = lockedLists{l}, lockedVolumes{l}
-	p.Disposal = lockedDisposal{l}
+	p.Disposal, p.Resizing = lockedDisposal{l}, lockedResizing{l}
 	return p
 }
 

@@ -154,6 +154,7 @@ type Ports struct {
 	Removal      Removal          // nil: no plan may destroy anything
 	MemberLists  MemberLists      // nil: runs write no list of members
 	Volumes      Volumes          // nil: no plan may give up a disk
+	Resizing     Resizing         // nil: no plan may change the size of a volume
 	Disposal     Disposal         // nil: no plan may delete a disk that was given up
 	Withdrawal   Withdrawal       // nil: no cluster may leave
 	Journal      Journal
