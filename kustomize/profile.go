@@ -84,6 +84,9 @@ type Hooks struct {
 	NoQuorum *Hook `yaml:"noQuorum"`
 	// Stores says how full the disks are, if the database replaces missing copies of its data.
 	Stores *Stores `yaml:"stores"`
+	// Space says how large the data of each member is, if the database has a limit of its own. It only reads, so it is not part of the
+	// definition that a saved plan was made with.
+	Space *Space `yaml:"space" json:"-"`
 	// Connects opens a connection to {port} of the host {target}, and says whether that worked.
 	Connects *Hook `yaml:"connects"`
 	// Audit writes data and reads it back, for drills that are allowed to write.
@@ -233,12 +236,15 @@ func (p Profile) check() error {
 	return all.ErrorOrNil()
 }
 
-// checkDrills checks the hooks for taking a region away on purpose, and for measuring the effect.
+// checkDrills checks the hooks for taking a region away on purpose, for measuring the effect, and for the room that is left.
 func (h Hooks) checkDrills(port int) []error {
 	const anyPort = 1 // not the profile's own, which may have none
 	var errs []error
 	if h.Stores != nil {
 		errs = append(errs, h.Stores.check("hooks.stores", port)...)
+	}
+	if h.Space != nil {
+		errs = append(errs, h.Space.check("hooks.space", port)...)
 	}
 	if h.Connects != nil {
 		errs = append(errs, h.Connects.checkAbout("hooks.connects", anyPort)...)

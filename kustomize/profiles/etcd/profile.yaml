@@ -152,6 +152,28 @@ hooks:
     alreadyDone: 'etcdserver: no leader'
     timeout: 10s
 
+  # A member whose file would outgrow its quota raises the alarm, and all members refuse writes until it is disarmed. Each lists the
+  # alarms of all. The next write raises it again while any member's file is too large (etcd.io, "Maintenance"). Members are asked one
+  # after the other; one that does not answer is left out, and the exit code is 1. Tried with v3.6.16 and v3.7.3.
+  space:
+    show:
+      argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", endpoint, status, --cluster, --write-out=json, --command-timeout=2s]
+      timeout: 15s
+    address: Endpoint
+    size: Status.dbSize
+    inUse: Status.dbSizeInUse
+    quota: Status.dbSizeQuota
+    errors: Status.errors
+    alarm: alarm:NOSPACE
+    revision: Status.header.revision
+    wayOut:
+      alarm: NOSPACE
+      field: spec.dataQuota
+      delete: del --prefix PREFIX
+      compact: compact --physical {revision}
+      defragment: defrag --command-timeout=10m
+      disarm: alarm disarm
+
   # etcdctl has no other word for a connection: it tells how the other side has put it off. Tried with v3.6.16 and v3.7.3.
   connects:
     argv: [/usr/local/bin/etcdctl, "--endpoints=https://{target}:{port}", --insecure-skip-tls-verify, --command-timeout=4s, get, quorate]
