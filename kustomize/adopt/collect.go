@@ -132,7 +132,7 @@ func (f *collected) note(needed references) {
 			strings.Join(needed.secrets, ", "))
 	}
 	for _, set := range f.sets {
-		if by := managedBy(set); by != "" {
+		if by := regions.MarkedBy(fields(set, "metadata", "labels"), fields(set, "metadata", "annotations")); by != "" {
 			add("StatefulSet %s is managed by %s, which may undo what quorate does, even during an update: remove it there before the "+
 				"first change, without deleting it in the cluster", nameOf(set), by)
 		}

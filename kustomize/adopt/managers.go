@@ -6,21 +6,6 @@ import (
 	"strings"
 )
 
-// managedBy returns the tool that regularly applies an object. It is empty if no tool has marked it. These marks are
-// documented: Argo CD, "Resource Tracking"; Flux, "Kustomization" and "HelmRelease". Argo CD's default label,
-// app.kubernetes.io/instance, proves nothing, since many others use it.
-func managedBy(object map[string]any) string {
-	metadata := fields(object, "metadata")
-	labels, annotations := fields(metadata, "labels"), fields(metadata, "annotations")
-	switch {
-	case annotations["argocd.argoproj.io/tracking-id"] != nil, labels["argocd.argoproj.io/instance"] != nil:
-		return "Argo CD"
-	case labels["kustomize.toolkit.fluxcd.io/name"] != nil, labels["helm.toolkit.fluxcd.io/name"] != nil:
-		return "Flux"
-	}
-	return ""
-}
-
 // passwordName matches names of variables whose values should not be in files.
 var passwordName = regexp.MustCompile(`(?i)(passw(or)?d|passphrase|secret|token|credential|(api|access|private)_?key)$`)
 

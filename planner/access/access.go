@@ -30,11 +30,15 @@ const (
 	// Volumes comes in addition to Apply or DestroyData: keeping the disks that replicas give up, and deleting them. Volumes belong to no
 	// namespace, so no other mode may write them.
 	Volumes Mode = "volumes"
+	// Resize comes in addition to Apply: enlarging volumes, and making StatefulSets anew around their pods.
+	Resize Mode = "resize"
 )
 
 // Modes returns all modes, ordered by what they may do.
 func Modes() []Mode {
-	return []Mode{ReadOnly, Plan, Apply, Drill, Destroy, DestroyData, Volumes, Preflight, Probe, DNSServe, DNSSync, DNSVerify, DNSStub, SQL}
+	return []Mode{
+		ReadOnly, Plan, Apply, Drill, Destroy, DestroyData, Volumes, Resize, Preflight, Probe, DNSServe, DNSSync, DNSVerify, DNSStub, SQL,
+	}
 }
 
 // Site is the part of a deployment in one cluster.
@@ -81,9 +85,11 @@ type Need struct {
 // Needs returns the rights that a mode needs in one cluster, sorted and without duplicates.
 func Needs(mode Mode, s Site) []Need {
 	b := &needs{site: s}
-	if mode != SQL && mode != Volumes { // which need to know nothing of the cluster
-		b.identify()
+	if add, alone := map[Mode]func(){SQL: b.client, Volumes: b.keptDisks, Resize: b.resize}[mode]; alone {
+		add() // these need to know nothing of the cluster
+		return b.sorted()
 	}
+	b.identify()
 	if s.Leaves && mode == Apply {
 		b.leave()
 		return b.sorted()
@@ -104,16 +110,13 @@ func Needs(mode Mode, s Site) []Need {
 		b.secret()
 		b.write(true)
 		b.run()
-	case SQL:
-		b.client()
 	case Drill:
 		b.drill()
 	case Destroy:
 		b.destroy()
 	case DestroyData:
 		b.destroyData()
-	case Volumes:
-		b.keptDisks()
+	default:
 	}
 	return b.sorted()
 }

@@ -14,6 +14,21 @@ func (b *needs) keptDisks() {
 		"persistentvolumes", "", "", "get", "patch")
 }
 
+// resize adds what it takes to enlarge volumes, and to give a StatefulSet other volume templates (regions/kube/resize.go). Mode Apply has
+// the rights to create the StatefulSet again, and to delete a pod.
+func (b *needs) resize() {
+	b.here("to enlarge a volume, and to ask by a dry run whether it may grow", core, "persistentvolumeclaims", "", "patch")
+	b.here("whether all volumes together may grow", core, "resourcequotas", "", "list")
+	b.add("what a driver answered that does not enlarge a volume", true, core, "events", b.site.Namespace, "", "list")
+	b.add("whether a StorageClass exists", true, "storage.k8s.io", "storageclasses", "", "", "list")
+	for _, o := range b.site.Objects {
+		if p := placeOf(refOf(o)); p.kind == "StatefulSet" && p.group == apps {
+			b.add("its volume templates cannot change, so it is made anew around its pods", false, apps, p.resource, p.namespace, p.name,
+				"delete")
+		}
+	}
+}
+
 // ForDisks returns what a plan needs of mode Volumes in one cluster: nothing, the rights to delete claims, or all if it changes volumes.
 func ForDisks(s Site, claims, volumes bool) []Need {
 	return slices.DeleteFunc(Needs(Volumes, s), func(n Need) bool {

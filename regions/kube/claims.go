@@ -13,10 +13,17 @@ import (
 )
 
 func claimState(claim *corev1.PersistentVolumeClaim) regions.ClaimState {
-	return regions.ClaimState{
+	state := regions.ClaimState{
 		Name: claim.Name, UID: string(claim.UID), Phase: string(claim.Status.Phase), Size: claim.Spec.Resources.Requests.Storage().String(),
-		Terminating: claim.DeletionTimestamp != nil, Volume: claim.Spec.VolumeName,
+		Terminating: claim.DeletionTimestamp != nil, Volume: claim.Spec.VolumeName, Resize: resizeOf(claim),
 	}
+	if capacity := claim.Status.Capacity.Storage(); !capacity.IsZero() {
+		state.Capacity = capacity.String()
+	}
+	if class := claim.Spec.StorageClassName; class != nil {
+		state.Class = *class
+	}
+	return state
 }
 
 // reclaims notes what becomes of the volumes whose claims are being deleted; nothing if volumes may not be read.

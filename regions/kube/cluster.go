@@ -28,6 +28,7 @@ type Cluster struct {
 	records
 	memberLists
 	keptDisks
+	resizes
 	leases
 	evictions
 	credentialStore
@@ -74,6 +75,7 @@ func clusterOver(c *connection) *Cluster {
 		records:         records,
 		memberLists:     memberLists{c},
 		keptDisks:       keptDisks{c},
+		resizes:         resizes{c},
 		leases:          leases,
 		evictions:       evictions{c, &atomic.Int64{}},
 		credentialStore: credentials,

@@ -26,7 +26,8 @@ type comparison struct {
 // ManagerQuorate would make of it, by a server-side dry run, in the order given. Nothing
 // is changed. Objects that name no namespace are looked for in the scope's. Of a
 // StatefulSet that exists, replicas and partition stay as they are (ManagerRollout steps
-// them). A refusal is part of the answer; an error means that there is no
+// them); its dry run has the live sizes and classes of volumes, which the API server lets nobody change, and After has the
+// desired ones. A refusal is part of the answer; an error means that there is no
 // answer: Unreachable, Forbidden to read, or several of them.
 func (c comparison) Compare(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.ObjectState, error) {
 	return c.compareAll(ctx, scope, objects, func(ctx context.Context, t target) (regions.ObjectState, error) {
@@ -84,7 +85,7 @@ func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (r
 	asking, said := collecting(ctx)
 	var result dryRunResult
 	state.PodsRefused, err = c.refusedPods(ctx, t, live, func() (after *unstructured.Unstructured, err error) {
-		result, err = c.dryRun(asking, t, ours(t.object, live), live, ManagerQuorate)
+		result, err = c.dryRun(asking, t, ours(withVolumesOf(t.object, live), live), live, ManagerQuorate)
 		return result.after, err
 	})
 	if err == nil && result.unmade {
@@ -100,13 +101,22 @@ func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (r
 	if after == nil {
 		after = merged(t.object, live)
 	} else {
-		after = withRolloutOf(after, live)
+		after = withVolumesOf(withRolloutOf(after, live), t.object)
 	}
 	state.After = c.presentable(after)
 	if t.ref.Kind != "Namespace" { // no fields of a Namespace are taken, see EnsureNamespace
 		state.Shared = withFormerOwners(slices.Concat(state.Shared, sharedWith(after)), live, takeFrom)
 	}
 	return state, nil
+}
+
+// withVolumesOf returns a StatefulSet whose volume templates have the sizes and classes of another (nil: there is none). Any other object
+// stays as it is.
+func withVolumesOf(object, other *unstructured.Unstructured) *unstructured.Unstructured {
+	if other == nil || !isStatefulSet(object) {
+		return object
+	}
+	return &unstructured.Unstructured{Object: regions.WithVolumes(object.Object, regions.VolumesOf(other.Object))}
 }
 
 // presentable returns an object as it may be shown and compared.

@@ -95,6 +95,14 @@ func setState(set *appsv1.StatefulSet, revisions []*appsv1.ControllerRevision) r
 		ReplicasTime:      writtenAt(set.ManagedFields, replicasPath(), ""),
 		TemplateWriters:   templateWriters(set.ManagedFields),
 		Epoch:             epochOf(set),
+		AppliedBy:         appliedBy(set),
+	}
+	for _, template := range set.Spec.VolumeClaimTemplates {
+		volume := regions.VolumeTemplate{Name: template.Name, Size: template.Spec.Resources.Requests.Storage().String()}
+		if class := template.Spec.StorageClassName; class != nil {
+			volume.Class = *class
+		}
+		state.Volumes = append(state.Volumes, volume)
 	}
 	if keeps := set.Spec.PersistentVolumeClaimRetentionPolicy; keeps != nil {
 		state.TakesClaims = keeps.WhenDeleted == appsv1.DeletePersistentVolumeClaimRetentionPolicyType

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/regions"
 )
@@ -37,18 +36,8 @@ func explain(sets []*regions.StatefulSetState, reasons map[string]string) {
 // createFailures returns why StatefulSet controllers could not make pods, by StatefulSet. Only an event says so (such as a
 // quota, or Pod Security). The state does without them: if events may not be listed, there are none.
 func (w workloads) createFailures(ctx context.Context, namespace string) map[string]string {
-	var list *corev1.EventList
-	err := w.read(ctx, "list events in namespace "+namespace, func(ctx context.Context) (err error) {
-		list, err = w.clientset.CoreV1().Events(namespace).List(ctx, metav1.ListOptions{
-			FieldSelector: "involvedObject.kind=StatefulSet,reason=FailedCreate",
-		})
-		return err
-	})
-	if err != nil {
-		return nil
-	}
 	newest, out := map[string]time.Time{}, map[string]string{}
-	for _, event := range list.Items {
+	for _, event := range w.events(ctx, namespace, "involvedObject.kind=StatefulSet,reason=FailedCreate") {
 		name, at := event.InvolvedObject.Name, eventTime(event)
 		if !at.Before(newest[name]) {
 			newest[name] = at

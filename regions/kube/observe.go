@@ -125,7 +125,8 @@ func (o observer) Observe(ctx context.Context, scope Scope) (regions.ClusterStat
 	return state, nil
 }
 
-// lookFurther reads what only some states call for: where replicas could run, what becomes of their volumes, and why pods are missing.
+// lookFurther reads what only some states call for: where replicas could run, what becomes of their volumes, why pods are missing,
+// and why volumes do not grow.
 func (o observer) lookFurther(ctx context.Context, scope Scope, f facts, l listing, state *regions.ClusterState) error {
 	state.APIServer = apiServer(o.config)
 	var gone map[string]string
@@ -143,6 +144,9 @@ func (o observer) lookFurther(ctx context.Context, scope Scope, f facts, l listi
 	}
 	if sets := lacking(state); err == nil && len(sets) > 0 {
 		explain(sets, o.workloads.createFailures(ctx, scope.Namespace))
+	}
+	if err == nil {
+		o.workloads.explainResizes(ctx, l, state)
 	}
 	return err
 }

@@ -21,11 +21,21 @@ type removals struct{ writer }
 // after it, each with its own grace period; its volume claims stay, unless its persistentVolumeClaimRetentionPolicy says
 // otherwise. It is no error if the set is gone.
 func (r removals) EndStatefulSet(ctx context.Context, namespace string, seen regions.StatefulSetState) error {
+	return r.deleteSet(ctx, namespace, seen, metav1.DeletePropagationBackground)
+}
+
+// OrphanStatefulSet is EndStatefulSet that leaves its pods, claims and revisions. The set is being deleted until the garbage collector has
+// taken it off the owners of all of them.
+func (r removals) OrphanStatefulSet(ctx context.Context, namespace string, seen regions.StatefulSetState) error {
+	return r.deleteSet(ctx, namespace, seen, metav1.DeletePropagationOrphan)
+}
+
+func (r removals) deleteSet(ctx context.Context, namespace string, seen regions.StatefulSetState, how metav1.DeletionPropagation) error {
 	ref := regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: namespace, Name: seen.Name}
-	background, uid := metav1.DeletePropagationBackground, metav1.NewUIDPreconditions(seen.UID).UID
+	uid := metav1.NewUIDPreconditions(seen.UID).UID
 	err := r.request(ctx, "delete "+ref.String(), func(ctx context.Context) error {
 		return r.clientset.AppsV1().StatefulSets(namespace).Delete(ctx, seen.Name, metav1.DeleteOptions{
-			PropagationPolicy: &background, Preconditions: &metav1.Preconditions{UID: uid, ResourceVersion: &seen.ResourceVersion},
+			PropagationPolicy: &how, Preconditions: &metav1.Preconditions{UID: uid, ResourceVersion: &seen.ResourceVersion},
 		})
 	})
 	if apierrors.IsNotFound(err) {

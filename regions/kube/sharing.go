@@ -2,12 +2,14 @@ package kube
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
+	"quorate.dev/quorate/regions"
 )
 
 // ourManagers are the names under which quorate applies fields.
@@ -22,8 +24,15 @@ func isOurs(e metav1.ManagedFieldsEntry) bool {
 
 // comesBack recognises the managers of Argo CD and Flux, which apply their files again and again, from the client's side or
 // the server's: what they own will be put back, so a plan must see it.
-func comesBack(manager string) bool {
-	return strings.HasPrefix(manager, "argocd-") || manager == "kustomize-controller" || manager == "helm-controller"
+func comesBack(manager string) bool { return regions.ToolOf(manager) != "" }
+
+// appliedBy returns the one of these tools that has marked an object, or manages fields of it; empty: none.
+func appliedBy(object metav1.Object) string {
+	tool := regions.MarkedBy(object.GetLabels(), object.GetAnnotations())
+	for _, entry := range object.GetManagedFields() {
+		tool = cmp.Or(tool, regions.ToolOf(entry.Manager))
+	}
+	return tool
 }
 
 // givesUp tells whether an entry gives up the fields that have quorate's values, so that they are quorate's alone. It does

@@ -37,7 +37,10 @@ func rbacCommand(a *app) *cobra.Command {
 			"dns-verify, dns-stub (dns stub, which writes to the DNS in kube-system), sql.\n" +
 			"\n" +
 			"Mode volumes comes in addition to apply or destroy-data: it lets a run keep the disks that replicas give up, and\n" +
-			"delete them. It may change every PersistentVolume of the cluster, so no other mode has these rights.",
+			"delete them. It may change every PersistentVolume of the cluster, so no other mode has these rights.\n" +
+			"\n" +
+			"Mode resize comes in addition to apply: it lets a run enlarge volumes, and make the StatefulSets anew around their\n" +
+			"pods, which a new size or class of storage takes.",
 		Example: "  quorate rbac --mode apply --cluster use1 --user jane | kubectl --context use1 apply -f -\n" +
 			"  quorate rbac --mode read-only --group watchers\n" +
 			"  quorate rbac --mode apply --service-account ci:deployer --cluster use1",

@@ -49,8 +49,8 @@ func seen(site access.Site, o planner.Observation) access.Site {
 // are missing in one error, with the command that prints them. It does not report clusters that do not answer: observing
 // them does.
 func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observed []planner.Observation) error {
-	mode := access.Mode(plan.Rights())
-	missing, onDisks := make([][]access.Need, len(observed)), make([][]access.Need, len(observed))
+	modes := []access.Mode{access.Mode(plan.Rights()), access.Volumes, access.Resize}
+	missing := make([]map[access.Mode][]access.Need, len(observed))
 	var group sync.WaitGroup
 	for i, o := range observed {
 		cluster, _ := w.Topology.ClusterByName(o.Cluster)
@@ -60,35 +60,45 @@ func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observ
 		group.Go(func() {
 			site := seen(w.Site(cluster), o)
 			claims, volumes := plan.TouchesDisks(o.State)
-			needs, more := access.Needs(mode, site), access.ForDisks(site, claims, volumes)
-			ctx, known := ctx, o.Unreachable != ""
-			if known { // it may have refused an answer, or be silent: that is not waited for again
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithTimeout(ctx, silentTimeout)
-				defer cancel()
+			needs := [][]access.Need{access.Needs(modes[0], site), access.ForDisks(site, claims, volumes), nil}
+			if plan.Resizes(o.Cluster) {
+				needs[2] = access.Needs(access.Resize, site)
 			}
-			lacking, err := w.ByName[o.Cluster].Lacking(ctx, access.Rights(slices.Concat(needs, more)))
-			if _, silent := errors.AsType[*kube.Unreachable](err); silent || err != nil && known {
-				return // the observation says so already
+			lacking := lackingIn(ctx, w, o, slices.Concat(needs...))
+			missing[i] = map[access.Mode][]access.Need{}
+			for at, mode := range modes {
+				missing[i][mode] = access.Missing(needs[at], lacking)
 			}
-			if err != nil {
-				w.Log.WarnContext(ctx, "could not check which rights these credentials have", "cluster", o.Cluster, "err", err)
-				return
-			}
-			missing[i], onDisks[i] = access.Missing(needs, lacking), access.Missing(more, lacking)
 		})
 	}
 	group.Wait()
 	var problems *multierror.Error
-	for i, needs := range missing {
-		if len(needs) > 0 {
-			problems = multierror.Append(problems, w.lackingError(observed[i].Cluster, mode, needs))
-		}
-		if len(onDisks[i]) > 0 {
-			problems = multierror.Append(problems, w.lackingError(observed[i].Cluster, access.Volumes, onDisks[i]))
+	for i, o := range observed {
+		for _, mode := range modes {
+			if needs := missing[i][mode]; len(needs) > 0 {
+				problems = multierror.Append(problems, w.lackingError(o.Cluster, mode, needs))
+			}
 		}
 	}
 	return problems.ErrorOrNil()
+}
+
+// lackingIn asks a cluster which of these rights the credentials lack; none if it does not say.
+func lackingIn(ctx context.Context, w *Clusters, o planner.Observation, needs []access.Need) []regions.Right {
+	known := o.Unreachable != ""
+	if known { // it may have refused an answer, or be silent: that is not waited for again
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, silentTimeout)
+		defer cancel()
+	}
+	lacking, err := w.ByName[o.Cluster].Lacking(ctx, access.Rights(needs))
+	if err == nil {
+		return lacking
+	}
+	if _, silent := errors.AsType[*kube.Unreachable](err); !silent && !known { // otherwise the observation says so already
+		w.Log.WarnContext(ctx, "could not check which rights these credentials have", "cluster", o.Cluster, "err", err)
+	}
+	return nil
 }
 
 // lackingError names the missing rights of one cluster, the verbs of an object together.

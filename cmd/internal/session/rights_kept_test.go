@@ -27,7 +27,7 @@ func TestFormerRolesSuffice(t *testing.T) {
 		printed, err := os.ReadFile(filepath.Join("testdata", "rights", name+".roles.yaml"))
 		assert.NilError(t, err)
 		modes := strings.Split(string(printed), "# mode ")[1:]
-		assert.Equal(t, len(modes), len(access.Modes())-2) // sql and volumes have come since
+		assert.Equal(t, len(modes), len(access.Modes())-3) // sql, volumes and resize have come since
 		for _, text := range modes {
 			mode, documents, _ := strings.Cut(text, "\n")
 			rules := rulesIn(t, documents)

@@ -1,0 +1,93 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"quorate.dev/quorate/regions"
+)
+
+// resizes changes the sizes of volumes, and asks beforehand whether it could.
+type resizes struct{ *connection }
+
+// GrowClaim has a claim ask for another size, and changes nothing else. If the claim is gone, or another one has its name, the error is
+// an ErrChanged.
+func (r resizes) GrowClaim(ctx context.Context, namespace string, seen regions.ClaimState, size string) error {
+	err := r.askFor(ctx, namespace, seen, size, nil)
+	if apierrors.IsNotFound(err) || otherUID(err) {
+		return &Changed{Cluster: r.name, Object: claimObject(namespace, seen.Name), Err: err}
+	}
+	return r.conflict(claimObject(namespace, seen.Name), err)
+}
+
+// askFor patches the size that a claim asks for. The patch has the UID, which cannot change: so it fits no other claim of that name.
+func (r resizes) askFor(ctx context.Context, namespace string, seen regions.ClaimState, size string, dryRun []string) error {
+	ref := claimObject(namespace, seen.Name)
+	patch, err := json.Marshal(fields{
+		"metadata": fields{"uid": seen.UID}, "spec": fields{"resources": fields{"requests": fields{"storage": size}}},
+	})
+	if err != nil {
+		return fmt.Errorf("cluster %s: encode the patch of %s: %w", r.name, ref, err)
+	}
+	return r.repeated(ctx, "patch "+ref.String(), func(ctx context.Context) error {
+		_, err := r.clientset.CoreV1().PersistentVolumeClaims(namespace).Patch(ctx, seen.Name, types.MergePatchType, patch,
+			metav1.PatchOptions{FieldManager: ManagerQuorate, DryRun: dryRun})
+		return err
+	})
+}
+
+// otherUID recognises the refusal of a patch that has the UID of another object.
+func otherUID(err error) bool {
+	cause, found := apierrors.StatusCause(err, metav1.CauseTypeFieldValueInvalid)
+	return found && cause.Field == "metadata.uid"
+}
+
+// StorageOffer asks by dry runs whether these claims may have the sizes of their templates, and reads the namespace's quotas and the names
+// of the classes, all at once. A dry run counts against a quota by itself: what all of them need together is for the caller to add up.
+func (r resizes) StorageOffer(ctx context.Context, namespace string, volumes []regions.Volume) regions.StorageOffer {
+	var quotas corev1.ResourceQuotaList
+	var classes storagev1.StorageClassList
+	var noQuotas, noClasses string
+	tasks := []func() error{
+		func() error {
+			return look(ctx, r.connection, unseenQuotas, &noQuotas, &quotas, r.clientset.CoreV1().ResourceQuotas(namespace).List)
+		},
+		func() error {
+			return look(ctx, r.connection, unseenClasses, &noClasses, &classes, r.clientset.StorageV1().StorageClasses().List)
+		},
+	}
+	results := make([]dryRunResult, len(volumes))
+	for i, v := range volumes {
+		tasks = append(tasks, func() (err error) {
+			err = r.askFor(ctx, namespace, v.Claim, v.Want.Size, []string{metav1.DryRunAll})
+			results[i], err = judge(claimObject(namespace, v.Claim.Name), nil, err)
+			return err
+		})
+	}
+	if err := together(tasks...); err != nil {
+		return regions.StorageOffer{Problem: Unnamed(err).Error()}
+	}
+	offer := regions.StorageOffer{Quotas: quotasOf(quotas.Items), Refused: map[string]string{}}
+	for i, result := range results {
+		offer.Denied = offer.Denied || result.clientSide != ""
+		if result.rejected != "" {
+			offer.Refused[volumes[i].Claim.Name] = result.rejected
+		}
+	}
+	if noClasses == "" {
+		offer.Classes = []string{}
+		for _, class := range classes.Items {
+			offer.Classes = append(offer.Classes, class.Name)
+		}
+		slices.Sort(offer.Classes)
+	}
+	return offer
+}
