@@ -14,11 +14,9 @@ type goingClaim struct {
 	byRun bool
 }
 
-func claimName(id regions.ReplicaID) string { return "data-" + id.Pod() }
-
 // deleteClaim deletes the volume claim of a replica, as people do.
 func (c *cluster) deleteClaim(id regions.ReplicaID, reclaim string) {
-	name := claimName(id)
+	name := c.claimName(id)
 	if c.claims[name] == nil {
 		return
 	}
@@ -28,14 +26,23 @@ func (c *cluster) deleteClaim(id regions.ReplicaID, reclaim string) {
 	c.touch()
 }
 
-// endClaim removes a deleted claim once no pod uses it. A pod that found no node for its disk does not, and gets a new one
+// endClaim removes deleted claims once no pod uses them. A pod that found no node for its disk does not, and gets a new one
 // (kubernetes, pvcprotection; createMissingPersistentVolumeClaims).
 func (c *cluster) endClaim(id regions.ReplicaID) {
-	name, p := claimName(id), c.pods[id.Pod()]
-	if _, going := c.going[name]; !going || p != nil && (p.node != nowhere || !p.lacksDisk()) {
+	p := c.pods[id.Pod()]
+	if len(c.going) == 0 || p != nil && (p.node != nowhere || !p.lacksDisk()) {
 		return
 	}
-	c.eraseClaim(name)
+	ended := false
+	for _, of := range c.claimsOf(id) {
+		if _, going := c.going[of.volume.claimName]; going {
+			c.eraseClaim(of.volume.claimName)
+			ended = true
+		}
+	}
+	if !ended {
+		return
+	}
 	c.logf("%s: its claim is gone", id)
 	if m := c.database.members[id]; m != nil {
 		m.emptied = true
@@ -54,8 +61,11 @@ func (c *cluster) endClaim(id regions.ReplicaID) {
 func (c *cluster) claimStates() []regions.ClaimState {
 	var out []regions.ClaimState
 	for _, name := range slices.Sorted(maps.Keys(c.claims)) {
-		disk := c.claims[name].volume
-		state := regions.ClaimState{Name: name, UID: c.claims[name].uid, Phase: "Bound", Volume: disk.name, NodeGone: disk.nodeGone}
+		of, disk := c.claims[name], c.claims[name].volume
+		state := regions.ClaimState{
+			Name: name, UID: of.uid, Phase: "Bound", Volume: disk.name, NodeGone: disk.nodeGone,
+			Size: of.size, Capacity: of.capacity, Class: of.class, Resize: of.resize,
+		}
 		if disk.gone {
 			state.Phase = "Lost"
 		}
@@ -70,7 +80,7 @@ func (c *cluster) claimStates() []regions.ClaimState {
 // checkDisk checks that a run takes a replica's disk away only if a person has named that replica, and only while the
 // data of all others is whole.
 func (i *invariants) checkDisk(p *pod) {
-	claim, going := p.going[claimName(p.id)]
+	claim, going := p.going[p.claimName(p.id)]
 	if !going || claim.byRun || claim.since.After(p.lastWritten.Add(-2*time.Second)) {
 		return
 	}

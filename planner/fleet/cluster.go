@@ -16,15 +16,20 @@ import (
 type cluster struct {
 	*Fleet
 	storage
+	driver        *driver
+	admission     admission
 	name, region  string
 	uid           string
 	version       int // resourceVersion, one counter for the cluster
 	namespace     bool
 	sets          map[string]*set
-	former        map[string][]regions.Revision // of sets that were deleted without their pods, by the set
-	pods          map[string]*pod               // by name
-	claims        map[string]*claim             // of replicas, by name
-	keptClaims    map[string]*claim             // of disks that were given up, by name
+	ending        []string                            // sets that are being deleted without their pods
+	installed     map[string]int                      // how many sets there have been with a name
+	templates     map[string][]regions.VolumeTemplate // of the last set with a name
+	former        map[string][]regions.Revision       // of sets that were deleted without their pods, by the set
+	pods          map[string]*pod                     // by name
+	claims        map[string]*claim                   // of replicas, by name
+	keptClaims    map[string]*claim                   // of disks that were given up, by name
 	volumes       map[string]*volume
 	claimed       int                   // how many claims there have been
 	volumesDenied bool                  // runs may not change volumes
@@ -226,7 +231,7 @@ func (c *cluster) show() regions.ClusterState {
 	state := regions.ClusterState{
 		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodes(),
 		Namespace: c.declared().Namespace, NamespaceExists: c.namespace, NamespaceTerminating: c.leaving,
-		Seen: map[string]string{"pods": v, "statefulsets": v},
+		Seen: map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(slices.Values(c.ending)),
 	}
 	for _, s := range c.sortedSets() {
 		state.StatefulSets = append(state.StatefulSets, s.state())

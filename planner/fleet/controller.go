@@ -24,7 +24,7 @@ type spec struct {
 // than it is written, and acts on what it has seen.
 type set struct {
 	*cluster
-	setName         string
+	setName, uid    string
 	object          map[string]any
 	spec            spec
 	seen            spec // the controller's cache
@@ -57,13 +57,13 @@ func (s *set) state() regions.StatefulSetState {
 		partitionManagers = managers
 	}
 	return regions.StatefulSetState{
-		Name: s.setName, Service: s.service(), UID: s.setName, ResourceVersion: strconv.Itoa(s.version),
+		Name: s.setName, Service: s.service(), UID: s.uid, ResourceVersion: strconv.Itoa(s.version),
 		Generation: s.spec.generation, ObservedGeneration: s.observed,
 		Replicas: s.spec.replicas, Partition: s.spec.partition, Parallel: !s.ordered(),
 		CurrentRevision: s.current, UpdateRevision: s.update,
 		AvailableReplicas: s.avail, ReadyReplicas: s.ready, MinReadySeconds: s.opts.minReady,
 		Revisions: slices.Clone(s.revisions), ReplicasManagers: managers, PartitionManagers: partitionManagers,
-		TemplateWriters: slices.Clone(s.writers), Epoch: s.epoch,
+		TemplateWriters: slices.Clone(s.writers), Epoch: s.epoch, Volumes: s.templates[s.setName],
 	}
 }
 

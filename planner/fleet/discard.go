@@ -84,7 +84,7 @@ func (p disposalPort) deleteClaim(c *cluster, disk regions.GivenUp) {
 	}
 	p.permitted(c.name, "discard "+disk.Claim)
 	for _, q := range c.pods {
-		if claimName(q.id) == disk.Claim {
+		if c.claimName(q.id) == disk.Claim {
 			p.violation("the disk of %s is deleted as one that was given up", q.id)
 		}
 	}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,8 +14,13 @@ type storage struct{ *cluster }
 
 // claim is a PersistentVolumeClaim.
 type claim struct {
-	uid    string
-	volume *volume
+	uid     string
+	volume  *volume
+	replica regions.ReplicaID
+	// size is what it asks for, and capacity what its file system has; both are empty if its set has no volume templates.
+	size, capacity, class string
+	resize                regions.Resize
+	requests              int // how often it has asked for another size
 }
 
 // volume is a PersistentVolume, and what is written on its disk.
@@ -23,11 +29,13 @@ type volume struct {
 	reclaim string // what becomes of it once its claim is gone
 	// claimName and claimUID are its claimRef. The UID is empty while it waits for a claim with that name.
 	claimName, claimUID string
+	size                string          // as its claim was given up
 	former              string          // its reclaim policy before a run retained it
 	givenUp             regions.GivenUp // what that run noted on it
 	gone                bool            // it was deleted; a claim that still names it is Lost
 	nodeGone            string          // the node to which it is tied, which is gone
 	damaged             bool            // no process starts with it
+	full                bool            // no process starts with it until it has grown
 	retired             bool            // a run has let its replica go
 	data                *entry          // the member whose data is on it; nil: it is empty
 }
@@ -43,20 +51,46 @@ func (c storage) newUID() string {
 	return fmt.Sprintf("%s-%08x", c.uid, c.claimed)
 }
 
-// provide gives a replica a claim with an empty disk, unless it has one.
-func (c storage) provide(id regions.ReplicaID) *claim {
-	name := claimName(id)
-	if c.claims[name] == nil {
-		uid := c.newUID()
-		v := &volume{name: "volume-" + uid, reclaim: reclaimDelete, claimName: name, claimUID: uid}
-		c.claims[name], c.volumes[v.name] = &claim{uid: uid, volume: v}, v
+// templatesOf returns the volume templates of a pool. The first is for the database's data; a set without any gets one.
+func (c storage) templatesOf(pool string) []regions.VolumeTemplate {
+	if found := c.templates[pool]; len(found) > 0 {
+		return found
 	}
-	return c.claims[name]
+	return []regions.VolumeTemplate{{Name: "data"}}
+}
+
+// claimName is the name of the claim with a replica's data.
+func (c storage) claimName(id regions.ReplicaID) string {
+	return c.templatesOf(id.Pool)[0].Name + "-" + id.Pod()
+}
+
+// claimsOf returns the claims that a replica has.
+func (c storage) claimsOf(id regions.ReplicaID) []*claim {
+	var out []*claim
+	for _, t := range c.templatesOf(id.Pool) {
+		if found := c.claims[t.Name+"-"+id.Pod()]; found != nil {
+			out = append(out, found)
+		}
+	}
+	return out
+}
+
+// provide gives a replica the claims that it lacks, with empty disks, and returns the one for its data.
+func (c storage) provide(id regions.ReplicaID) *claim {
+	for _, t := range c.templatesOf(id.Pool) {
+		if name := t.Name + "-" + id.Pod(); c.claims[name] == nil {
+			uid := c.newUID()
+			v := &volume{name: "volume-" + uid, reclaim: reclaimDelete, claimName: name, claimUID: uid}
+			c.claims[name], c.volumes[v.name] = &claim{uid: uid, volume: v, replica: id, size: t.Size, capacity: t.Size, class: t.Class}, v
+		}
+	}
+	return c.claims[c.claimName(id)]
 }
 
 // diskOf returns the disk that a pod of the replica would start with; nil if it would get a new one.
 func (f crew) diskOf(id regions.ReplicaID) *volume {
-	if found := f.clusters[id.Cluster].claims[claimName(id)]; found != nil {
+	c := f.clusters[id.Cluster]
+	if found := c.claims[c.claimName(id)]; found != nil {
 		return found.volume
 	}
 	return nil
@@ -93,7 +127,7 @@ func (c storage) keptDisks() []regions.KeptDisk {
 		kept := c.keptClaims[name]
 		out = append(out, regions.KeptDisk{
 			Claim: name, UID: kept.uid, Replica: kept.volume.givenUp.Replica, Since: kept.volume.givenUp.Since,
-			Size: c.topology.Spec.Storage.Size, Volume: kept.volume.name,
+			Size: cmp.Or(kept.volume.size, c.topology.Spec.Storage.Size), Volume: kept.volume.name,
 		})
 	}
 	return out

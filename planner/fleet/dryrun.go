@@ -23,7 +23,7 @@ func (c *cluster) observation(desired []map[string]any) planner.Observation {
 	return o
 }
 
-// compare is the server-side dry run of an object.
+// compare is the server-side dry run of an object. That of a StatefulSet is made with the size and the class that its volumes have now.
 func (c *cluster) compare(object map[string]any) regions.ObjectState {
 	ref := planner.RefOf(object)
 	state := regions.ObjectState{Ref: ref, After: object}
@@ -32,7 +32,7 @@ func (c *cluster) compare(object map[string]any) regions.ObjectState {
 		live = setObject(s.object, s.spec.template, s.spec.replicas)
 		state.After = setObject(object, templateOf(object), s.spec.replicas)
 	}
-	state.Live, state.Rejected = live, rejected(ref, live, state.After)
+	state.Live, state.Rejected = live, rejected(ref, live, regions.WithVolumes(state.After, regions.VolumesOf(live)))
 	return state
 }
 

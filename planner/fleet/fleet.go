@@ -59,6 +59,8 @@ type options struct {
 	rebuild        time.Duration // at most, until the database has caught up after a restart
 	minReady       int
 	stack          stack
+	grows          growth
+	sized          bool // the StatefulSets of tests have volume templates
 	selfReady      bool // readiness needs no initialisation
 	unguarded      bool // the network enforces no NetworkPolicy
 	lingering      bool // open connections stay open when a NetworkPolicy comes
@@ -101,9 +103,11 @@ func (f *Fleet) want(topology *regions.Topology) {
 			Fleet: f, name: c.Name, uid: "uid-" + c.Name, region: topology.RegionOf(c.Name), version: 100,
 			sets: map[string]*set{}, pods: map[string]*pod{}, claims: map[string]*claim{}, going: map[string]goingClaim{},
 			keptClaims: map[string]*claim{}, volumes: map[string]*volume{},
+			installed: map[string]int{}, templates: map[string][]regions.VolumeTemplate{},
 			objects: map[regions.ObjectRef]map[string]any{}, history: map[int]picture{}, found: c,
 		}
-		f.clusters[c.Name].storage = storage{f.clusters[c.Name]}
+		made := f.clusters[c.Name]
+		made.storage, made.admission, made.driver = storage{made}, admission{cluster: made}, &driver{cluster: made, grows: f.opts.grows}
 	}
 }
 

@@ -1,8 +1,10 @@
 package fleet
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -58,12 +60,32 @@ func formerObjects(cluster string, objects []map[string]any, changes []planner.O
 		switch {
 		case at >= 0 && changes[at].Action == planner.ActionCreate:
 		case at >= 0 && changes[at].Action == planner.ActionUpdate:
-			out = append(out, another(object))
+			out = append(out, formerObject(object, changes[at].Fields))
 		default:
 			out = append(out, object)
 		}
 	}
 	return out
+}
+
+// formerObject returns an object as it was before these fields changed. Only the sizes and classes of volumes are the very ones.
+func formerObject(object map[string]any, fields []planner.FieldChange) map[string]any {
+	volumes, known := regions.VolumesOf(object), 0
+	for i := range volumes {
+		for _, field := range fields {
+			before, _ := field.Before.(string)
+			switch strings.TrimPrefix(field.Path, fmt.Sprintf("spec.volumeClaimTemplates[%d].spec.", i)) {
+			case "resources.requests.storage":
+				volumes[i].Size, known = before, known+1
+			case "storageClassName":
+				volumes[i].Class, known = before, known+1
+			}
+		}
+	}
+	if object = regions.WithVolumes(object, volumes); known > 0 && known == len(fields) {
+		return object
+	}
+	return another(object)
 }
 
 // another returns the object with a difference. In a StatefulSet the difference restarts its pods.

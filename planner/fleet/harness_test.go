@@ -34,9 +34,11 @@ func desired(topology *regions.Topology, opts options) map[string][]map[string]a
 			object("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "None"}),
 		}
 		for _, pool := range topology.Pools(c) {
-			out[c.Name] = append(out[c.Name], object("apps/v1", "StatefulSet", "bank", pool.Name, map[string]any{
-				"replicas": pool.Replicas, "podManagementPolicy": policy, "template": template,
-			}))
+			spec := map[string]any{"replicas": pool.Replicas, "podManagementPolicy": policy, "template": template}
+			if opts.sized {
+				spec["volumeClaimTemplates"] = volumeTemplates(topology.StorageOf(c))
+			}
+			out[c.Name] = append(out[c.Name], object("apps/v1", "StatefulSet", "bank", pool.Name, spec))
 		}
 		out[c.Name] = append(out[c.Name], nameServerObjects(topology)...)
 	}

@@ -1,9 +1,11 @@
 package fleet
 
 import (
+	"maps"
 	"slices"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 // takeUp gives a new set the pods that run without one, and their revisions. It returns how many replicas it needs for them.
@@ -27,4 +29,28 @@ func (p *pod) claimNames() []string {
 		out = append(out, name+"-"+p.id.Pod())
 	}
 	return out
+}
+
+// vanish takes a set away. Its controller does nothing any more.
+func (s *set) vanish() {
+	s.spec.replicas, s.seen.replicas, s.seen.generation = 0, 0, 0
+	delete(s.sets, s.setName)
+	maps.DeleteFunc(s.objects, func(ref regions.ObjectRef, _ map[string]any) bool {
+		return ref.Is("StatefulSet") && ref.Name == s.setName
+	})
+}
+
+// letGo lets the pods of a set that has vanished run on without an owner.
+func (s *set) letGo() {
+	for _, p := range s.pods {
+		p.loose = p.loose || p.set == s && !p.terminating
+	}
+}
+
+// leaveRevisions leaves the revisions of a set that has vanished to the next one with its name.
+func (s *set) leaveRevisions() {
+	if s.former == nil {
+		s.former = map[string][]regions.Revision{}
+	}
+	s.former[s.setName] = s.revisions
 }

@@ -57,7 +57,7 @@ func (r *run) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot
 				}
 			})
 			state.Record, state.Lease, state.Authority, state.Certificates = regions.Record{}, nil, nil, nil // a watch has none of them
-			state.MemberList, state.Kept = nil, nil
+			state.MemberList, state.Kept, state.Claims = nil, nil, withoutEvents(state.Claims)
 			if r.pause(ctx, lag) != nil {
 				return
 			}

@@ -31,6 +31,7 @@ type pod struct {
 	taken       time.Time     // by hand
 	evicted     bool          // this was allowed, and is about to happen
 	loose       bool          // its set was deleted without it
+	mountedAll  bool          // its kubelet has mounted its volumes
 	disk        *volume       // that it has mounted; nil: it has not started
 	backOff     time.Duration // since its container last failed
 	given       bool          // a person named the replica, so its disk may go
@@ -109,6 +110,10 @@ func (p *pod) start() {
 	if p.terminating || p.gone {
 		return
 	}
+	if !p.mountedAll {
+		p.mountedAll = true
+		p.driver.mount(p)
+	}
 	if broken(p.image) {
 		p.waiting = map[string]string{"": "ErrImagePull", "ErrImagePull": "ImagePullBackOff", "ImagePullBackOff": "ErrImagePull"}[p.waiting]
 		p.touch()
@@ -143,7 +148,7 @@ const (
 
 // refusal returns why the pod's process does not start, or ends at once; empty: it runs.
 func (p *pod) refusal() string {
-	if !p.disk.whole() {
+	if !p.disk.whole() || p.disk.full {
 		return crashLoop
 	}
 	return p.played.admits(p)

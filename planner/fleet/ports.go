@@ -39,6 +39,8 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 				return fmt.Errorf("apply %s: nobody owns its replicas and partition", ref)
 			case s.spec.partition < s.spec.replicas:
 				return fmt.Errorf("apply %s: its partition is below its replicas", ref)
+			case !regions.SameVolumes(regions.VolumesOf(object), c.templates[ref.Name]):
+				return fmt.Errorf("apply %s: %s", ref, rejected(ref, s.object, object))
 			}
 			s.object = object
 			s.write(func(n *spec) { n.template = templateOf(object) })

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/planner"
@@ -53,6 +54,7 @@ type run struct {
 	stood        bool                // the database did not serve when it began
 	returns      bool                // it brings back what a drill took away
 	removes      []regions.ReplicaID // these leave for good, and may be down
+	enlarged     []*claim            // those that it has asked to grow
 	replaces     bool                // it gives a replica an empty disk
 	installs     bool                // it installs: a static cluster may come to serve while it still starts members
 }
@@ -63,7 +65,7 @@ func (r *run) ports() rollout.Ports {
 		Leases: leasesPort{r}, Fence: fencePort{r}, Evictions: evictionsPort{r}, Authority: r, Credentials: credentialsPort{r},
 		Certificates: certificatesPort{r}, HandingOn: certificatesPort{r}, Faults: faultsPort{r}, Removal: removalPort{r}, Journal: r,
 		MemberLists: listsPort{r}, Volumes: volumesPort{r}, Withdrawal: withdrawalPort{r}, Now: r.now, Clock: r.clock, Emit: r.emit,
-		Disposal: disposalPort{r},
+		Disposal: disposalPort{r}, Resizing: resizingPort{r},
 	}
 	if r.topology.AsksCertManager() {
 		ports.Files = certificatesPort{r}
@@ -209,12 +211,20 @@ func (p setsPort) Install(ctx context.Context, cluster string, object map[string
 	return p.write(ctx, c, "install", func() error {
 		p.permitted(cluster, "install")
 		name := planner.RefOf(object).Name
+		if slices.Contains(c.ending, name) {
+			p.violation("%s is created in %s before the former one is gone", name, cluster)
+			return nil
+		}
 		if c.sets[name] == nil {
-			s := &set{cluster: c, setName: name, object: object}
-			c.sets[name] = s
+			s := &set{cluster: c, setName: name, uid: name + strings.Repeat("'", c.installed[name]), object: object}
+			c.sets[name], c.templates[name] = s, regions.VolumesOf(object)
+			c.installed[name]++
 			s.rolloutOwned = true
 			room := s.takeUp()
 			s.write(func(n *spec) { n.replicas, n.partition, n.template = room, max(room, partition), templateOf(object) })
+		}
+		if !regions.SameVolumes(regions.VolumesOf(object), c.templates[name]) {
+			return errors.New(rejected(planner.RefOf(object), c.sets[name].object, object))
 		}
 		c.objects[planner.RefOf(object)] = object
 		return nil

@@ -62,7 +62,7 @@ func (f *Fleet) Observe(in planner.Input) planner.Input {
 			in.Observed = append(in.Observed, f.clusters[name].observation(in.Desired[name]))
 		}
 		in = f.askMoves(withLeavers(f, in))
-		in.Quorum = f.database.askQuorum(in)
+		in.Quorum, in.Offers = f.database.askQuorum(in), f.askStorage(in)
 	})
 	return in
 }

@@ -15,13 +15,8 @@ func (c *cluster) orphan(pool string) {
 	if s == nil {
 		return
 	}
-	if c.former == nil {
-		c.former = map[string][]regions.Revision{}
-	}
-	c.former[pool] = s.revisions
-	for _, p := range c.sortedPods() {
-		p.loose = p.loose || p.set == s && !p.terminating
-	}
+	s.leaveRevisions()
+	s.letGo()
 	c.touch()
 }
 
@@ -45,13 +40,7 @@ func (c *cluster) deleteSet(pool string) *set {
 		return nil
 	}
 	c.logf("StatefulSet %s of %s deleted by hand", pool, c.name)
-	s.spec.replicas, s.seen.replicas, s.seen.generation = 0, 0, 0 // its controller does nothing any more
-	delete(c.sets, pool)
-	for ref := range c.objects {
-		if ref.Kind == "StatefulSet" && ref.Name == pool {
-			delete(c.objects, ref)
-		}
-	}
+	s.vanish()
 	return s
 }
 

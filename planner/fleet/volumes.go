@@ -49,7 +49,7 @@ func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.Gi
 		p.permitted(cluster, "delete claim "+disk.Claim)
 		p.checkGivenUp(disk.Replica, found.volume)
 		p.logf("  [%s] deletes the claim of %s", p.id, disk.Replica)
-		found.volume.retired = true
+		found.volume.retired, found.volume.size = true, found.capacity
 		c.going[disk.Claim] = goingClaim{since: p.now(), byRun: true}
 		c.endClaim(disk.Replica)
 		c.touch()
@@ -75,7 +75,7 @@ func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.Give
 	return p.writeVolume(ctx, cluster, "keep", disk, func(v *volume) error {
 		if c.keptClaims[name] == nil {
 			v.claimUID = c.newUID()
-			c.keptClaims[name] = &claim{uid: v.claimUID, volume: v}
+			c.keptClaims[name] = &claim{uid: v.claimUID, volume: v, size: v.size}
 			c.touch()
 		}
 		return nil

@@ -143,3 +143,9 @@ func podTemplate(topology *regions.Topology) map[string]any {
 	}
 	return template
 }
+
+func volumeTemplates(storage regions.Storage) []any {
+	return []any{map[string]any{"metadata": map[string]any{"name": "data"}, "spec": map[string]any{
+		"storageClassName": storage.ClassName, "resources": map[string]any{"requests": map[string]any{"storage": storage.Size}},
+	}}}
+}

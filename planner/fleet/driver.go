@@ -1,0 +1,153 @@
+package fleet
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/regions"
+)
+
+// growth says when a storage driver enlarges a volume.
+type growth int
+
+const (
+	whileMounted  growth = iota
+	atNextMount          // the volume grows at once, and its file system as a pod starts; nothing says so
+	whileDetached        // nothing grows while the volume is attached to a node
+)
+
+const (
+	// resizerRound is how often the resizer turns to a claim that has yet to grow. It takes as long to detach a volume without a pod.
+	resizerRound = 10 * time.Second
+	// kubeletRound is the longest time until a kubelet looks at the volumes of a running pod again.
+	kubeletRound = 90 * time.Second
+)
+
+// driver is the storage driver of a cluster, with the external resizer and the kubelets' part (KEP-284, KEP-1790).
+type driver struct {
+	*cluster
+	grows   growth
+	failsAt map[string]regions.ResizeStage // by claim: ResizeFailed or ResizeInfeasible, until somebody mends that
+	largest int64                          // bytes beyond which a size is infeasible; 0: there is no limit
+}
+
+// ask gives a claim another size. The driver hears of it later.
+func (d *driver) ask(of *claim, size string) {
+	of.size, of.resize = size, regions.Resize{}
+	of.requests++
+	d.tell()
+	d.retry(of, d.some(resizerRound), d.attached(of))
+}
+
+// retry lets the resizer try later, unless the claim has ended or asks for something else by then.
+func (d *driver) retry(of *claim, pause time.Duration, wasAttached bool) {
+	request := of.requests
+	d.after(pause, func() {
+		if of.requests == request && d.claims[of.volume.claimName] == of {
+			d.expand(of, wasAttached)
+		}
+	})
+}
+
+// expand is ControllerExpandVolume.
+func (d *driver) expand(of *claim, wasAttached bool) {
+	attached := d.attached(of)
+	switch stage := d.failsAt[of.volume.claimName]; {
+	case stage != "":
+		d.reach(of, stage, "the storage pool is exhausted")
+	case d.largest > 0 && regions.Bytes(of.size) > d.largest:
+		d.reach(of, regions.ResizeInfeasible, "no volume is larger than "+regions.SizeText(d.largest))
+	case d.grows == whileDetached && attached:
+		d.reach(of, regions.ResizeInUse, "the volume is attached to a node")
+	case d.grows == whileDetached && wasAttached:
+	default:
+		d.reach(of, regions.ResizeOnNode, "")
+		if d.grows == whileMounted {
+			d.after(d.some(kubeletRound), func() { d.expandOnNode(of) })
+		}
+		return
+	}
+	d.retry(of, resizerRound, attached)
+}
+
+func (d *driver) reach(of *claim, stage regions.ResizeStage, answer string) {
+	if of.resize.Stage != stage {
+		d.logf("%s/%s: %s", d.name, of.volume.claimName, stage)
+		of.resize = regions.Resize{Stage: stage, Since: d.now(), Answer: answer}
+		d.tell()
+	}
+}
+
+// expandOnNode is NodeExpandVolume: the file system grows, if the volume has, and if a kubelet has it mounted.
+func (d *driver) expandOnNode(of *claim) {
+	if of.resize.Stage != regions.ResizeOnNode || !d.attached(of) || d.isAway(of.replica) {
+		return
+	}
+	d.logf("%s/%s has grown to %s", d.name, of.volume.claimName, of.size)
+	of.capacity, of.resize, of.volume.full = of.size, regions.Resize{}, false
+	d.tell()
+}
+
+// mount is what a kubelet does with the volumes of a pod before its first container starts.
+func (d *driver) mount(p *pod) {
+	for _, of := range d.claimsOf(p.id) {
+		d.expandOnNode(of)
+	}
+}
+
+func (d *driver) attached(of *claim) bool {
+	p := d.pods[of.replica.Pod()]
+	return p != nil && p.node != nowhere
+}
+
+// admission is what has a say before a claim grows.
+type admission struct {
+	*cluster
+	rigid   bool     // no StorageClass allows volumes to expand
+	quota   int64    // bytes that all claims may ask for together; 0: there is no ResourceQuota
+	classes []string // nil: they may not be read
+	denied  bool     // runs may not change claims
+}
+
+// refusal is the API server's answer to a claim that asks for another size (ValidatePersistentVolumeClaimUpdate, and the admission plugins
+// PersistentVolumeClaimResize and ResourceQuota); empty: it agrees.
+func (a admission) refusal(of *claim, size string) string {
+	more := regions.Bytes(size) - regions.Bytes(of.size)
+	switch {
+	case more < 0 && regions.Bytes(size) <= regions.Bytes(of.capacity):
+		return "spec.resources.requests.storage: Forbidden: field can not be less than status.capacity"
+	case more <= 0:
+	case of.volume.gone:
+		return "spec: Forbidden: spec is immutable after creation except resources.requests for bound claims"
+	case a.rigid:
+		return "only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize"
+	case a.quota > 0 && a.used()+more > a.quota:
+		return "exceeded quota: storage"
+	}
+	return ""
+}
+
+func (a admission) used() (bytes int64) {
+	for _, of := range slices.Concat(slices.Collect(maps.Values(a.claims)), slices.Collect(maps.Values(a.keptClaims))) {
+		bytes += regions.Bytes(of.size)
+	}
+	return bytes
+}
+
+// offer is what the cluster says before these volumes grow. Each dry run stands alone.
+func (a admission) offer(volumes []regions.Volume) regions.StorageOffer {
+	if a.silent {
+		return regions.StorageOffer{Problem: a.unreachable().Reason()}
+	}
+	out := regions.StorageOffer{Refused: map[string]string{}, Denied: a.denied && len(volumes) > 0, Classes: a.classes}
+	if a.quota > 0 {
+		out.Quotas = []regions.Quota{{Name: "storage", Resource: "requests.storage", Hard: a.quota, Used: a.used()}}
+	}
+	for _, v := range volumes {
+		if answer := a.refusal(a.claims[v.Claim.Name], v.Want.Size); answer != "" && !a.denied {
+			out.Refused[v.Claim.Name] = answer
+		}
+	}
+	return out
+}

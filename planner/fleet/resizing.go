@@ -1,0 +1,127 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// collectorTime is the longest time that the garbage collector takes to let go of what a StatefulSet owned.
+const collectorTime = 3 * time.Second
+
+type resizingPort struct{ *run }
+
+// Grow has exactly the claim that was seen ask for another size.
+func (p resizingPort) Grow(ctx context.Context, cluster string, seen regions.ClaimState, size string) error {
+	c := p.clusters[cluster]
+	return p.write(ctx, c, "grow", func() error {
+		of := c.claims[seen.Name]
+		if of == nil || of.uid != seen.UID {
+			return fmt.Errorf("%w: claim %s is another one now", rollout.ErrChanged, seen.Name)
+		}
+		p.permitted(cluster, "grow "+seen.Name)
+		p.checkGrown(of)
+		p.enlarged = append(p.enlarged, of)
+		if c.admission.denied {
+			return fmt.Errorf("persistentvolumeclaims %q is forbidden", seen.Name)
+		}
+		if answer := c.admission.refusal(of, size); answer != "" {
+			return fmt.Errorf("persistentvolumeclaims %q: %s", seen.Name, answer)
+		}
+		if regions.Bytes(size) != regions.Bytes(of.size) {
+			p.logf("  [%s] %s/%s asks for %s", p.id, cluster, seen.Name, size)
+			c.driver.ask(of, size)
+		}
+		return nil
+	})
+}
+
+// checkGrown checks that a run turns to the volumes of another replica only once all that it has asked for have grown, as far as they can
+// without a pod. So none is asked after a refusal or a failure.
+func (p resizingPort) checkGrown(next *claim) {
+	for _, of := range p.enlarged {
+		c := p.clusters[of.replica.Cluster]
+		waitsForPod := of.resize.Stage == regions.ResizeOnNode && (!of.wasMounted(c) || c.isAway(of.replica))
+		grown := regions.Bytes(of.capacity) >= regions.Bytes(of.size) && of.requests > 0
+		if of.replica != next.replica && !grown && !waitsForPod && c.claims[of.volume.claimName] == of {
+			p.violation("the volume of %s is asked to grow before that of %s has", next.replica, of.replica)
+		}
+	}
+}
+
+// wasMounted tells whether the claim's pod has started with it, and not just got its node.
+func (of *claim) wasMounted(c *cluster) bool {
+	p := c.pods[of.replica.Pod()]
+	return p != nil && p.mountedAll
+}
+
+// Orphan deletes a set as it was seen, and leaves its pods.
+func (p resizingPort) Orphan(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
+	c := p.clusters[cluster]
+	return p.write(ctx, c, "orphan", func() error {
+		s := c.sets[seen.Name]
+		if s == nil {
+			return nil
+		}
+		if s.uid != seen.UID || strconv.Itoa(s.version) != seen.ResourceVersion {
+			return fmt.Errorf("%w: %s is at %d", rollout.ErrChanged, seen.Name, s.version)
+		}
+		p.permitted(cluster, "orphan "+seen.Name)
+		p.checkOrphaned(s)
+		p.logf("  [%s] deletes StatefulSet %s of %s, and leaves its pods", p.id, seen.Name, cluster)
+		s.vanish()
+		s.letGo()
+		c.ending = append(slices.Clone(c.ending), s.setName)
+		c.touch()
+		c.after(c.some(collectorTime), func() {
+			c.ending = slices.DeleteFunc(slices.Clone(c.ending), func(name string) bool { return name == s.setName })
+			s.leaveRevisions()
+			c.touch()
+		})
+		return nil
+	})
+}
+
+// checkOrphaned checks that a set goes only while all its pods are there and run its newest template: nothing else tells the next set how
+// many there are, and from what a missing one is made. A run is not to blame for what somebody did after its look.
+func (p resizingPort) checkOrphaned(s *set) {
+	if s.epoch > p.epoch {
+		p.violation("%s is deleted by epoch %d, after epoch %d has marked it", s.setName, p.epoch, s.epoch)
+	}
+	newest := s.revisionFor(s.spec.template)
+	for i := range s.spec.replicas {
+		switch q := s.pods[s.podName(i)]; {
+		case q != nil && q.revision != newest:
+			p.violation("the StatefulSet of %s is deleted while that runs %s, and not %s", q.id, q.revision, newest)
+		case (q == nil || q.terminating) && p.since(p.lastForeignChange) > 2*time.Second:
+			p.violation("the StatefulSet of %s is deleted while that has no pod", s.id(i))
+		}
+	}
+}
+
+// askStorage asks the clusters whose volumes change.
+func (f crew) askStorage(in planner.Input) map[string]regions.StorageOffer {
+	asks, out := planner.StorageAsks(in), map[string]regions.StorageOffer{}
+	for _, name := range slices.Sorted(maps.Keys(asks)) {
+		out[name] = f.clusters[name].admission.offer(asks[name])
+	}
+	return out
+}
+
+// withoutEvents returns claims as a watch shows them: only an Event tells that a volume is in use.
+func withoutEvents(claims []regions.ClaimState) []regions.ClaimState {
+	for i := range claims {
+		if claims[i].Resize.Stage == regions.ResizeInUse {
+			claims = slices.Clone(claims)
+			claims[i].Resize = regions.Resize{}
+		}
+	}
+	return claims
+}
