@@ -55,7 +55,7 @@ func toApply(d *draft, s *site) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, ref := range s.desiredRefs() {
 		changed := slices.ContainsFunc(d.plan.Objects, func(c ObjectChange) bool {
-			return c.Cluster == s.name && refersTo(c.Object, ref)
+			return c.Cluster == s.name && refersTo(c.Object, ref) && (!c.onlyVolumes() || slices.Contains(shared(s), ref))
 		})
 		if changed || !slices.Contains(s.state.Record.Inventory, ref) {
 			out = append(out, ref)

@@ -27,7 +27,7 @@ type operation func(*picture, *draft)
 
 // review returns what comes before the steps of every plan: what would change, and what must not be done.
 func review() []operation {
-	return append([]operation{listClusters, refuseUnsafe}, forStaying(compareObjects, noteReadOnly, noteForced)...)
+	return append([]operation{listClusters, refuseUnsafe}, forStaying(compareObjects, checkVolumes, noteKeptVolumes, noteReadOnly, noteForced)...)
 }
 
 // installation returns the operations that bring up a database that has no data yet, in the order of their steps.
@@ -57,6 +57,7 @@ func operations() []operation {
 		refuseFinalized,
 		identify,
 		readmit,
+		grow,
 		repair,
 		leaveAt(leaveRepaired),
 		closeFounding,
@@ -67,7 +68,8 @@ func operations() []operation {
 		update,
 		hold,
 		handOnLate,
-		noteVolumes,
+		remount,
+		remake,
 		scaleOut,
 		growing,
 		leaveAt(leaveLast),

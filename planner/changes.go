@@ -39,6 +39,9 @@ func compareObjects(pic *picture, d *draft) {
 				if pods := s.state.Adrift(o.Ref.Name); o.Ref.Is("StatefulSet") && len(pods) > 0 {
 					change.Note = "made anew around " + joinIDs(idsOf(pods)) + ", which run on"
 				}
+				if o.Ref.Is("StatefulSet") && s.makesOtherVolumes(o.Ref.Name) {
+					change.Note = "deleted around its pods, which run on, and made anew"
+				}
 				if managers := pic.forces(o); len(managers) > 0 {
 					change.Note = "overwrites field manager " + strings.Join(managers, ", ")
 				}

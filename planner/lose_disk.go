@@ -59,10 +59,8 @@ func loseDisk(pic *picture, d *draft) {
 
 // poolOf finds the pool of a replica that its StatefulSet asks for.
 func (pic *picture) poolOf(id regions.ReplicaID) (*site, *pool) {
-	for _, p := range pic.pools() {
-		if p.site.name == id.Cluster && p.name == id.Pool && (p.site.away() || id.Ordinal < p.replicas()) {
-			return p.site, p
-		}
+	if p := pic.poolNamed(id); p != nil && (p.site.away() || id.Ordinal < p.replicas()) {
+		return p.site, p
 	}
 	return nil, nil
 }

@@ -14,6 +14,7 @@ func needsDuration(p Payload) string  { return named("duration", p.Duration == "
 func needsObjects(p Payload) string   { return named("object", len(p.Objects) == 0) }
 func needsDiscards(p Payload) string  { return named("disk", len(p.Discards) == 0) }
 func needsLeavers(p Payload) string   { return named("cluster", len(p.Leavers) == 0) }
+func needsClaim(p Payload) string     { return named("claim", p.Claim == "" || p.Size == "") }
 func needsHook(p Payload) string      { return named("hook", p.Hook == "") }
 func needsFault(p Payload) string     { return named("fault", !slices.Contains(Faults(), p.Fault)) }
 

@@ -51,6 +51,15 @@ func (pic *picture) pools() []*pool {
 	return out
 }
 
+// poolNamed returns the pool of a replica; nil if the topology has none.
+func (pic *picture) poolNamed(id regions.ReplicaID) *pool {
+	pools := pic.pools()
+	if at := slices.IndexFunc(pools, func(p *pool) bool { return p.site.name == id.Cluster && p.name == id.Pool }); at >= 0 {
+		return pools[at]
+	}
+	return nil
+}
+
 // wanted returns the replicas that the topology asks for, in all clusters.
 func (pic *picture) wanted() []regions.ReplicaID {
 	var out []regions.ReplicaID

@@ -70,9 +70,6 @@ func Changed(cluster string, set regions.StatefulSetState, planned map[string]an
 	if now == nil || planned == nil {
 		return nil
 	}
-	inSet := func(template map[string]any) map[string]any {
-		return map[string]any{"spec": map[string]any{"template": template}}
-	}
 	changes := diffObjects(inSet(plainTemplate(planned)), inSet(now))
 	if len(changes) == 0 {
 		return nil
@@ -85,4 +82,9 @@ func Changed(cluster string, set regions.StatefulSetState, planned map[string]an
 		}
 	}
 	return &ForeignTemplate{Cluster: cluster, Pool: set.Name, Changes: changes}
+}
+
+// inSet returns a pod template at its place in a StatefulSet, so that its fields have their whole paths.
+func inSet(template map[string]any) map[string]any {
+	return map[string]any{"spec": map[string]any{"template": template}}
 }

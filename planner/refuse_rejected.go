@@ -18,9 +18,15 @@ func changeableSetFields() []string {
 	}
 }
 
+// fixedSetFields is how API servers begin to say that another field has changed.
+const fixedSetFields = "updates to statefulset spec for fields other than"
+
 // refuseRejected refuses a plan with an object that the API server rejects. For fields that can never change, it says which
 // these are, their values before and after, and what to do, instead of quoting the API server.
 func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
+	if o.Rejected == "" && !pic.initialised && o.Ref.Is("StatefulSet") && s.makesOtherVolumes(o.Ref.Name) {
+		o.Rejected = fixedSetFields // its claims may have no volumes that could grow
+	}
 	if o.Rejected == "" {
 		return
 	}
@@ -40,7 +46,7 @@ func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 		}
 		refusal.Message = fmt.Sprintf("%s: %s: Kubernetes does not allow a change of %s once the object exists: %s",
 			s.name, o.Ref, fieldsText(fields), strings.Join(texts, "; "))
-		refusal.Hint = immutableHint(s.cluster, o.Ref, fields) + recreateHint(pic, s, o.Ref)
+		refusal.Hint = immutableHint(s.cluster, o.Ref) + recreateHint(pic, s, o.Ref)
 	}
 	d.refuse(refusal)
 }
@@ -106,7 +112,7 @@ func immutableFields(o regions.ObjectState) []FieldChange {
 		return nil
 	}
 	changes := diffObjects(comparableLive(o), o.After)
-	if strings.Contains(o.Rejected, "updates to statefulset spec for fields other than") {
+	if strings.Contains(o.Rejected, fixedSetFields) {
 		return slices.DeleteFunc(changes, func(f FieldChange) bool {
 			top, _, _ := strings.Cut(strings.TrimPrefix(f.Path, "spec."), ".")
 			top, _, _ = strings.Cut(top, "[")
@@ -122,19 +128,10 @@ func immutableFields(o regions.ObjectState) []FieldChange {
 }
 
 // immutableHint says what to do about a field that cannot change.
-func immutableHint(c regions.Cluster, ref regions.ObjectRef, fields []FieldChange) string {
-	volumes := slices.ContainsFunc(fields, func(f FieldChange) bool { return strings.HasPrefix(f.Path, "spec.volumeClaimTemplates") })
-	class := slices.ContainsFunc(fields, func(f FieldChange) bool { return strings.HasSuffix(f.Path, ".storageClassName") })
+func immutableHint(c regions.Cluster, ref regions.ObjectRef) string {
 	switch {
-	case ref.Is("StatefulSet") && class:
-		return "put the old value back: a volume stays in the class in which it was made"
-	case ref.Is("StatefulSet") && volumes:
-		kubectl := fmt.Sprintf("kubectl --context %s -n %s", shellWord(c.Context), c.Namespace)
-		return fmt.Sprintf("put the old value back; or, to have larger volumes, if their StorageClass allows it: %s edit pvc, for each "+
-			"of them, then %s delete statefulset %s --cascade=orphan; apply makes it anew around its pods, which run on",
-			kubectl, kubectl, ref.Name)
 	case ref.Is("StatefulSet"):
-		return "put the old value back; quorate never deletes a StatefulSet to create it again"
+		return "put the old value back; only the size and the class of its volumes can change, once there is a database"
 	case ref.Is("Job"):
 		return jobHint
 	}

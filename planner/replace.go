@@ -12,6 +12,7 @@ import (
 func BuildReplace(in Input, id regions.ReplicaID) *Plan {
 	p := write(newPicture(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, func(pic *picture, d *draft) {
 		if r, possible := newReplacement(pic, d, id); possible {
+			listsFirst(pic, d)
 			r.plan(d)
 		}
 	}})
@@ -25,15 +26,26 @@ type replacement struct {
 	replica
 	// earlier is what an earlier run set out to do; nil: none did.
 	earlier *regions.Move
+	// among: the plan is for all replicas whose volumes differ. follows: it has just seen the database whole after another one.
+	among, follows bool
+}
+
+// stepID names a check of the database.
+func (r replacement) stepID(name string) string {
+	if r.among {
+		return r.id().Cluster + "/" + name + "/" + r.id().Pod()
+	}
+	return name
 }
 
 func (r replacement) state() regions.ClusterState { return r.pool.site.state }
 
 func (r replacement) plan(d *draft) {
-	listsFirst(r.picture, d)
 	if r.earlier != nil && r.earlier.Ended {
-		d.note(r.id().String() + " is replaced already, and this run only checks it: to replace it once more, run the same command " +
-			"again afterwards")
+		if !r.among {
+			d.note(r.id().String() + " is replaced already, and this run only checks it: to replace it once more, run the same command " +
+				"again afterwards")
+		}
 		d.link(r.step(KindWait, "back", "wait until "+r.id().String()+" is ready", ConditionReady))
 		r.check(d)
 		return
@@ -87,7 +99,7 @@ func (r replacement) step(kind Kind, name, summary string, until Condition) Step
 	id := r.id()
 	return Step{
 		ID: id.Cluster + "/" + name + "/" + id.Pod(), Kind: kind, Cluster: id.Cluster, Region: r.pool.site.region, Summary: summary,
-		Payload: Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: until, Replaces: true},
+		Payload: Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: until, Replaces: true, NewDisks: r.among},
 	}
 }
 
@@ -100,6 +112,10 @@ func (r replacement) giveUp(d *draft) {
 		step.Summary, step.Why = "give up the former member of "+r.id().String(), "it has a new disk already"
 	case r.keepsDisk():
 		step.Summary, step.Why = "give up the member of "+r.id().String(), "its disk stays, and has to be empty: --leave-claims"
+	case r.takesDown() && r.among:
+		if step.Why = "its volume is not as the topology says"; !r.follows {
+			r.awaitWhole(d, "before") // an earlier run may have died while the data of another replica was on its way
+		}
 	case r.takesDown():
 		step.Why = "you named it, although it serves"
 		checkHealth(r.picture, d, "before")
@@ -172,11 +188,19 @@ func (r replacement) check(d *draft) {
 		d.note("the database is not whole afterwards, since other replicas are down: " + enumerate(down) + "; see `quorate status`")
 		return
 	}
-	checkHealth(r.picture, d, "replaced")
-	if last := &d.plan.Steps[len(d.plan.Steps)-1]; last.Traits().Gate {
-		last.Payload.Within = dataReturns.String()
+	if r.awaitWhole(d, "replaced") {
 		return
 	}
 	d.note(fmt.Sprintf("quorate does not know how to ask this database whether the data of %s is whole: make sure of that before the "+
 		"next replica is replaced", r.id()))
+}
+
+// awaitWhole checks the database's health with the patience that copying a disk takes. It returns false if the profile cannot.
+func (r replacement) awaitWhole(d *draft, name string) bool {
+	if r.Profile.Hooks.Gate == nil {
+		return false
+	}
+	checkHealth(r.picture, d, r.stepID(name))
+	d.plan.Steps[len(d.plan.Steps)-1].Payload.Within = dataReturns.String()
+	return true
 }

@@ -9,34 +9,55 @@ import (
 
 // newReplacement finds the replica that is to be replaced. It returns false if the plan is refused.
 func newReplacement(pic *picture, d *draft, id regions.ReplicaID) (replacement, bool) {
-	at := slices.IndexFunc(pic.pools(), func(p *pool) bool { return p.site.name == id.Cluster && p.name == id.Pool })
+	if !mayReplace(pic, d, id.Cluster) {
+		return replacement{}, false
+	}
+	if p := pic.poolNamed(id); p == nil || id.Ordinal >= p.members && p.move(id.Ordinal) == nil {
+		d.refuse(Refusal{
+			Code: "no-such-replica", Cluster: id.Cluster, Message: fmt.Sprintf("%s is no member yet", id),
+			Hint: "name one that `quorate status` shows; `quorate apply` starts those that the topology adds",
+		})
+		return replacement{}, false
+	}
+	r := replacementOf(pic, id)
+	return r, passesAll(d, r.checks())
+}
+
+// mayReplace refuses unless there is a database, and all of it can be seen.
+func mayReplace(pic *picture, d *draft, cluster string) bool {
 	switch {
 	case len(d.plan.Refusals) > 0:
 	case pic.incomplete():
 		d.refuseAway(pic.away(), "", "a replica is replaced only while everybody can be seen, and "+d.plan.whyAway())
 	case !pic.initialised:
 		d.refuse(Refusal{
-			Code: "not-installed", Cluster: id.Cluster, Message: "there is nothing to replace yet: the database is not installed",
+			Code: "not-installed", Cluster: cluster, Message: "there is nothing to replace yet: the database is not installed",
 			Hint: "finish the installation first: quorate apply",
 		})
-	case at < 0 || id.Ordinal >= pic.pools()[at].members && pic.pools()[at].move(id.Ordinal) == nil:
-		d.refuse(Refusal{
-			Code: "no-such-replica", Cluster: id.Cluster, Message: fmt.Sprintf("%s is no member yet", id),
-			Hint: "name one that `quorate status` shows; `quorate apply` starts those that the topology adds",
-		})
-	default:
-		r := replacement{picture: pic, replica: replica{pic.pools()[at], id.Ordinal}}
-		if move := r.state().Record.MoveOf(id); move != nil && move.Kind == regions.MoveReplaced {
-			r.earlier = move
-		}
-		for _, refuse := range []func(*draft){r.refuseStatic, r.refuseMissing, r.refuseOthers, r.refuseDenied, r.refuseNoQuorum} {
-			if refuse(d); len(d.plan.Refusals) > 0 {
-				return r, false
-			}
-		}
-		return r, true
 	}
-	return replacement{}, false
+	return len(d.plan.Refusals) == 0
+}
+
+// replacementOf returns the replacement of a replica of the topology, with what an earlier run has on record of it.
+func replacementOf(pic *picture, id regions.ReplicaID) replacement {
+	r := replacement{picture: pic, replica: replica{pic.poolNamed(id), id.Ordinal}}
+	if move := r.state().Record.MoveOf(id); move != nil && move.Kind == regions.MoveReplaced {
+		r.earlier = move
+	}
+	return r
+}
+
+// checks returns all that may refuse it.
+func (r replacement) checks() []func(*draft) {
+	return []func(*draft){r.refuseStatic, r.refuseMissing, r.refuseOthers, r.refuseDenied, r.refuseNoQuorum}
+}
+
+// passesAll runs the checks until one refuses.
+func passesAll(d *draft, checks []func(*draft)) bool {
+	return !slices.ContainsFunc(checks, func(refuse func(*draft)) bool {
+		refuse(d)
+		return len(d.plan.Refusals) > 0
+	})
 }
 
 // refuseStatic refuses if the new pod would start with a fixed list of members.

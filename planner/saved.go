@@ -40,6 +40,10 @@ type Basis struct {
 	ExpectNodes bool `json:"expect_nodes,omitempty"`
 	// LeaveClaims: disks that are given up may keep the names of their claims where volumes may not be changed.
 	LeaveClaims bool `json:"leave_claims,omitempty"`
+	// NewDisks: no volume grows, and the StatefulSets get the new volume templates all the same.
+	NewDisks bool `json:"new_disks,omitempty"`
+	// RestartToGrow: replicas may be restarted so that their volumes grow.
+	RestartToGrow bool `json:"restart_to_grow,omitempty"`
 	// Rebuilt has the clusters that somebody said were rebuilt, with the UIDs that were shown.
 	Rebuilt map[string]string `json:"rebuilt,omitempty"`
 	// LoseDisk is the replica that a person named to start again with an empty disk.
@@ -82,7 +86,7 @@ func basisOf(in Input) Basis {
 	b := Basis{
 		Topology: plainTopology(in.Topology), Profile: digestOf(in.Profile), Offline: in.Offline,
 		ForceManagers: slices.Clone(in.ForceManagers), Again: in.Again, NewCA: in.NewCA, ExpectNodes: in.ExpectNodes, Rebuilt: in.Shown(),
-		LoseDisk: in.LoseDisk, LeaveClaims: in.LeaveClaims,
+		LoseDisk: in.LoseDisk, LeaveClaims: in.LeaveClaims, NewDisks: in.NewDisks, RestartToGrow: in.RestartToGrow,
 		DatabaseID: in.databaseID(), Clusters: []ClusterBasis{},
 	}
 	for _, s := range newPicture(in).sites {

@@ -23,6 +23,8 @@ type site struct {
 	emptied bool
 	// leaves: the topology's file no longer has the cluster, so that all its replicas leave.
 	leaves bool
+	// keepsVolumes: a rollback leaves volume templates as they are, although it goes back to a topology with others.
+	keepsVolumes bool
 }
 
 func newSite(pic *picture, c regions.Cluster) *site {
@@ -33,6 +35,9 @@ func newSite(pic *picture, c regions.Cluster) *site {
 	}
 	if s.away() {
 		s.state, s.objects = regions.ClusterState{Cluster: c.Name}, nil
+	}
+	if pic.GoesBack {
+		s.keepVolumes()
 	}
 	s.emptied = regions.Emptied(pic.Topology, c.Name, pic.answers) && !s.unlisted(pic)
 	for _, size := range pic.Topology.Pools(c) {

@@ -10,7 +10,7 @@ import (
 
 // Moved is one thing that has changed since a plan was saved.
 type Moved struct {
-	Code    string `json:"code"` // stable: topology, profile, rendered, cluster, database, replicas, object, field, disruption
+	Code    string `json:"code"` // stable: topology, profile, rendered, cluster, database, replicas, object, field, disruption, volume
 	Cluster string `json:"cluster,omitempty"`
 	Message string `json:"message"` // what it was, and what it is now
 }
@@ -92,7 +92,7 @@ func Continue(s *Saved, in Input) (*Plan, []Moved) {
 	said := s.Basis
 	in.ForceManagers, in.Again, in.NewCA, in.ExpectNodes, in.Rebuilt, in.LoseDisk = said.ForceManagers, said.Again, said.NewCA,
 		said.ExpectNodes, said.Rebuilt, said.LoseDisk
-	in.LeaveClaims = said.LeaveClaims
+	in.LeaveClaims, in.NewDisks, in.RestartToGrow = said.LeaveClaims, said.NewDisks, said.RestartToGrow
 	moved := s.MovedOffline(in)
 	fresh := Build(in)
 	for _, site := range newPicture(in).sites {
@@ -110,7 +110,7 @@ func Continue(s *Saved, in Input) (*Plan, []Moved) {
 		moved = append(moved, s.movedChange(change)...)
 	}
 	moved = append(moved, s.movedDisruptions(fresh, in)...)
-	moved = append(moved, s.movedCommands(fresh, in)...)
+	moved = append(moved, slices.Concat(s.movedCommands(fresh, in), s.movedVolumes(fresh))...)
 	if moved = append(moved, s.movedLeavers(fresh)...); len(moved) == 0 { // otherwise the reason for a removal is named already
 		moved = s.movedRemovals(fresh)
 	}
@@ -148,6 +148,9 @@ func (s *Saved) movedSite(now *site) []Moved {
 		for _, before := range was.Pools {
 			if before.Name != p.name {
 				continue
+			}
+			if s.remakes(name, p.name) {
+				before = before.remade(p)
 			}
 			if what := movedPool(before, p); what != "" {
 				out = append(out, Moved{"replicas", name, what})
@@ -190,6 +193,8 @@ func (s *Saved) movedChange(now ObjectChange) []Moved {
 	}
 	switch {
 	case now.Action == ActionCreate && was != nil && was.Action == ActionCreate:
+		return nil
+	case now.Action == ActionCreate && now.Object.Is("StatefulSet") && s.remakes(now.Cluster, now.Object.Name):
 		return nil
 	case now.Action == ActionCreate:
 		return moved("object", "is gone")

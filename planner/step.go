@@ -89,6 +89,9 @@ type Payload struct {
 	Size  string `json:"size,omitempty"`
 	// Remounts: a later step restarts the replica if its file system does not grow while it is mounted (grow).
 	Remounts bool `json:"remounts,omitempty"`
+	// NewDisks: the step is part of a move to new disks. No volume grows before it (remake), and nobody has named its replica (give-up,
+	// disk, remove).
+	NewDisks bool `json:"newDisks,omitempty"`
 }
 
 // Condition is what a step waits for.

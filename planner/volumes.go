@@ -4,59 +4,156 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
-	"k8s.io/apimachinery/pkg/api/resource"
+	"quorate.dev/quorate/regions"
 )
 
-// noteVolumes notes if new replicas will get smaller volumes than the present ones: these were enlarged by hand, and the volume
-// templates of a StatefulSet cannot change.
-func noteVolumes(pic *picture, d *draft) {
-	for _, p := range pic.pools() {
-		if p.site.away() || p.want <= p.created {
-			continue
-		}
-		sizes := claimSizes(p)
-		for _, name := range slices.Sorted(maps.Keys(sizes)) {
-			template := sizes[name]
-			if largest := largestClaim(p, name); largest.Cmp(template) > 0 {
-				d.note(fmt.Sprintf("%s: new volumes %s of %s will have %s, and those that are there have up to %s: enlarge each new one "+
-					"after the run, as you did with the others (kubectl edit pvc)",
-					p.site.name, name, p.name, &template, &largest))
-			}
-		}
-	}
-}
-
-// claimSizes returns the sizes in the pool's live volumeClaimTemplates, by name.
-func claimSizes(p *pool) map[string]resource.Quantity {
-	out := map[string]resource.Quantity{}
-	object := findSetObject(p.site.objects, p.name)
-	if object == nil || object.Live == nil {
-		return out
-	}
-	spec, _ := object.Live["spec"].(map[string]any)
-	templates, _ := spec["volumeClaimTemplates"].([]any)
-	for _, t := range templates {
-		claim, _ := t.(map[string]any)
-		size, err := resource.ParseQuantity(textAt(claim, "spec.resources.requests.storage"))
-		if err == nil {
-			out[textAt(claim, "metadata.name")] = size
+// StorageAsks returns the clusters that have to be asked before their volumes change (Input.Offers), each with the claims that would be
+// given another size. It is empty where all volumes are as the topology says.
+func StorageAsks(in Input) map[string][]regions.Volume {
+	out := map[string][]regions.Volume{}
+	for _, s := range newPicture(in).sites {
+		small := s.volumes(regions.TooSmall)
+		switch {
+		case in.GoesBack:
+		case in.NewDisks && len(s.misfits()) > 0:
+			out[s.name] = nil
+		case !in.NewDisks && len(small) > 0:
+			out[s.name] = slices.DeleteFunc(small, regions.Volume.Asked)
 		}
 	}
 	return out
 }
 
-func largestClaim(p *pool, template string) resource.Quantity {
-	var largest resource.Quantity
-	for ordinal := range p.created {
-		for _, c := range p.site.state.Claims {
-			if c.Name != template+"-"+p.id(ordinal).Pod() {
-				continue
+// wantedVolumes returns the volume templates of the topology.
+func (p *pool) wantedVolumes() []regions.VolumeTemplate {
+	return regions.VolumesOf(p.site.desiredSet(p.name))
+}
+
+// liveVolumes returns those of the StatefulSet; none if it is gone.
+func (p *pool) liveVolumes() []regions.VolumeTemplate {
+	if p.live == nil {
+		return nil
+	}
+	return p.live.Volumes
+}
+
+// otherVolumes reports whether the StatefulSet exists, and makes volumes of another size or class than the topology says.
+func (p *pool) otherVolumes() bool {
+	set := FindSet(p.site.state, p.name)
+	return set != nil && OtherVolumes(*set, p.site.desiredSet(p.name))
+}
+
+// OtherVolumes reports whether a StatefulSet makes volumes of another size or class than the desired object.
+func OtherVolumes(set regions.StatefulSetState, desired map[string]any) bool {
+	return !regions.SameVolumes(regions.VolumesOf(regions.WithVolumes(desired, set.Volumes)), regions.VolumesOf(desired))
+}
+
+func (s *site) otherVolumes() bool { return slices.ContainsFunc(s.pools, (*pool).otherVolumes) }
+
+// makesOtherVolumes is otherVolumes for the pool of that name.
+func (s *site) makesOtherVolumes(name string) bool {
+	return slices.ContainsFunc(s.pools, func(p *pool) bool { return p.name == name && p.otherVolumes() })
+}
+
+// volumes returns those of the replicas that stay that differ from the topology in one of these ways.
+func (s *site) volumes(ways ...regions.Fit) []regions.Volume {
+	var out []regions.Volume
+	for _, p := range s.pools {
+		out = append(out, regions.VolumesIn(s.state, p.name, p.want, p.wantedVolumes())...)
+	}
+	return slices.DeleteFunc(out, func(v regions.Volume) bool { return !slices.Contains(ways, v.Fit()) })
+}
+
+// misfits returns those that differ in any way.
+func (s *site) misfits() []regions.Volume {
+	return s.volumes(regions.TooSmall, regions.TooLarge, regions.OtherClass)
+}
+
+// newVolumes returns the volumes of the replicas that the topology adds.
+func (s *site) newVolumes() []regions.VolumeTemplate {
+	var out []regions.VolumeTemplate
+	for _, p := range s.pools {
+		for range p.want - p.created {
+			out = append(out, p.wantedVolumes()...)
+		}
+	}
+	return out
+}
+
+// keepVolumes has a site want the volume templates that it has: a rollback is about pods, and no volume shrinks.
+func (s *site) keepVolumes() {
+	s.desired, s.objects = slices.Clone(s.desired), slices.Clone(s.objects)
+	for _, set := range s.state.StatefulSets {
+		for i, object := range s.desired {
+			if ref := RefOf(object); ref.Is("StatefulSet") && ref.Name == set.Name && OtherVolumes(set, object) {
+				s.desired[i], s.keepsVolumes = regions.WithVolumes(object, set.Volumes), true
 			}
-			if size, err := resource.ParseQuantity(c.Size); err == nil && size.Cmp(largest) > 0 {
-				largest = size
+		}
+		if object := findSetObject(s.objects, set.Name); object != nil {
+			object.After = regions.WithVolumes(object.After, set.Volumes)
+		}
+	}
+}
+
+// noteVolumes says which volumes are not as the topology says after this plan, and what to do about them.
+func noteVolumes(pic *picture, d *draft) {
+	larger := map[string][]string{} // clusters by the largest size in them
+	for _, s := range pic.sites {
+		switch left := s.misfits(); {
+		case len(left) == 0:
+		case pic.NewDisks:
+			d.note(fmt.Sprintf("%s: %s not as the topology says: afterwards `quorate replace --all` gives one replica after the other a new "+
+				"disk", s.name, claimsAre(left)))
+		case s.otherVolumes():
+			noteDenied(pic, d, s)
+		default:
+			noteMisfits(pic, d, s)
+			if large := s.volumes(regions.TooLarge); len(large) > 0 {
+				larger[largest(large)] = append(larger[largest(large)], s.name)
 			}
 		}
 	}
-	return largest
+	for _, size := range slices.Sorted(maps.Keys(larger)) {
+		d.note(fmt.Sprintf("volumes in %s have up to %s, which is more than new ones would get: %s; or, to move to smaller ones: quorate "+
+			"replace --all", strings.Join(larger[size], ", "), size, sizeLine(pic, size, larger[size])))
+	}
+}
+
+// noteMisfits is for a cluster whose StatefulSets have the templates of the topology.
+func noteMisfits(pic *picture, d *draft, s *site) {
+	if class := s.volumes(regions.OtherClass); len(class) > 0 {
+		d.note(fmt.Sprintf("%s: %s not in class %s yet: quorate replace --all", s.name, claimsAre(class), class[0].Want.Class))
+	}
+	for _, r := range growthRefusals(pic, s) {
+		d.note(r.Message + "; " + strings.Replace(r.Hint, newDisksWay, "move to new disks: quorate replace --all", 1))
+	}
+	noteDenied(pic, d, s)
+}
+
+func noteDenied(pic *picture, d *draft, s *site) {
+	if small := s.volumes(regions.TooSmall); len(small) > 0 && pic.Offers[s.name].Denied {
+		d.note(fmt.Sprintf("%s: %s smaller than the topology says, and these credentials may not ask whether that can be changed: see "+
+			"`quorate rbac --mode resize`", s.name, claimsAre(small)))
+	}
+}
+
+// noteKeptVolumes says that a rollback leaves the volumes as they are.
+func noteKeptVolumes(pic *picture, d *draft) {
+	if slices.ContainsFunc(pic.sites, func(s *site) bool { return s.keepsVolumes }) {
+		d.note("that run had volumes of another size or class: they stay as they are now")
+	}
+}
+
+// sizeLine says what to write so that the topology has a size in these clusters.
+func sizeLine(pic *picture, size string, clusters []string) string {
+	shared := len(clusters) == len(pic.sites) && !slices.ContainsFunc(pic.sites, func(s *site) bool { return s.cluster.Storage.Size != "" })
+	switch {
+	case pic.Topology.Spec.Base != "":
+		return fmt.Sprintf("write `storage: %s` into the volumeClaimTemplates of spec.base", size)
+	case shared:
+		return fmt.Sprintf("write `size: %s` under spec.storage", size)
+	}
+	return fmt.Sprintf("write `storage: {size: %s}` for %s", size, enumerate(clusters))
 }

@@ -20,6 +20,7 @@ func WhatChanges(in Input, p *Plan) []regions.Change {
 	}
 	c := changed{picture: pic, plan: p}
 	c.byTemplate()
+	c.byVolumes()
 	for _, l := range p.Leavers {
 		c.add(regions.Change{Kind: regions.ChangeLeft, Where: l.Name})
 	}
@@ -77,6 +78,27 @@ func (c *changed) byTemplate() {
 	}
 }
 
+// byVolumes says which size or class the volumes get.
+func (c *changed) byVolumes() {
+	for _, p := range c.pools() {
+		if !c.plan.Resizes(p.site.name) {
+			continue
+		}
+		for i, now := range regions.VolumesOf(regions.WithVolumes(p.site.desiredSet(p.name), p.liveVolumes())) {
+			switch want := p.wantedVolumes()[i]; {
+			case now.Class != want.Class:
+				c.add(regions.Change{Kind: regions.ChangeStorage, From: now.Class, To: want.Class})
+			case now.Size != want.Size:
+				c.add(regions.Change{Kind: regions.ChangeStorage, From: now.Size, To: want.Size})
+			}
+		}
+	}
+	grows := c.plan.Has(func(t Traits) bool { return t.News == regions.ChangeStorage })
+	if grows && !slices.ContainsFunc(c.out, func(o regions.Change) bool { return o.Kind == regions.ChangeStorage }) {
+		c.add(regions.Change{Kind: regions.ChangeStorage})
+	}
+}
+
 func (c *changed) byField(f FieldChange) {
 	switch path := f.Path; {
 	case !strings.HasPrefix(path, "spec.template"), strings.Contains(path, "['quorate.dev/"):
@@ -106,7 +128,7 @@ func (c *changed) byStep(s Step) {
 		return // they belong to an update, which is the news
 	}
 	switch kind {
-	case "", regions.ChangeListed: // the list only where nothing else changes
+	case "", regions.ChangeStorage, regions.ChangeListed: // the list only where nothing else changes
 	case regions.ChangeDrilled:
 		c.add(regions.Change{Kind: kind, To: s.Summary})
 	default:

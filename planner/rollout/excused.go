@@ -14,17 +14,35 @@ import (
 type excused struct {
 	mu    sync.Mutex
 	steps map[regions.ReplicaID][]string // those that have not ended
+	later map[regions.ReplicaID][]string // the same for replicas that are replaced after another one, until their turn comes
 	leave regions.Departures             // for the picture
 }
 
 // expect notes the steps of a plan.
 func (e *excused) expect(plan *planner.Plan) {
-	e.steps, e.leave = map[regions.ReplicaID][]string{}, departuresOf(plan)
+	e.steps, e.later, e.leave = map[regions.ReplicaID][]string{}, map[regions.ReplicaID][]string{}, departuresOf(plan)
 	for _, s := range plan.Steps {
-		if t := s.Traits(); t.Removes || t.Counts || t.News == regions.ChangeReplaced {
-			for _, id := range s.Payload.Targets {
+		if t := s.Traits(); !t.Removes && !t.Counts && t.News != regions.ChangeReplaced {
+			continue
+		}
+		for _, id := range s.Payload.Targets {
+			if s.Payload.Replaces && len(e.steps) > 0 && e.steps[id] == nil {
+				e.later[id] = append(e.later[id], s.ID)
+			} else {
 				e.steps[id] = append(e.steps[id], s.ID)
 			}
+		}
+	}
+}
+
+// begins notes that a step is about to run.
+func (e *excused) begins(s planner.Step) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for id, steps := range e.later {
+		if steps[0] == s.ID {
+			e.steps[id] = steps
+			delete(e.later, id)
 		}
 	}
 }

@@ -101,6 +101,7 @@ func (x *execution) step(ctx context.Context, s planner.Step) error {
 	if err != nil {
 		return err
 	}
+	x.excused.begins(s)
 	if skip, why := a.satisfied(ctx); skip {
 		x.emit(x.stepEvent(EventStepSkip, s, why))
 		return x.Journal.Append(journal.Entry{Event: journal.StepSkipped, Step: s.ID, Kind: string(s.Kind), Detail: why})

@@ -20,7 +20,7 @@ func (x *execution) goneSets(v view) []string {
 	for _, key := range slices.Sorted(maps.Keys(x.sizes)) {
 		cluster, pool, _ := strings.Cut(key, "/")
 		state, seen := v.states[cluster]
-		if seen && x.sizes[key] > 0 && planner.FindSet(state, pool) == nil && !removes(x.plan, cluster) {
+		if seen && x.sizes[key] > 0 && !x.anew[key] && planner.FindSet(state, pool) == nil && !removes(x.plan, cluster) {
 			out = append(out, fmt.Sprintf("StatefulSet %s of %s, which somebody deleted", pool, cluster))
 		}
 	}

@@ -65,7 +65,7 @@ func dueSets(plan *planner.Plan) map[string]bool {
 func (x *execution) isDue(cluster, pool string) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.due[cluster+"/"+pool]
+	return x.due[cluster+"/"+pool] || x.anew[cluster+"/"+pool]
 }
 
 // applied notes that a StatefulSet's overlay has been applied.
@@ -134,6 +134,9 @@ func (x *execution) complete(cluster string, set *regions.StatefulSetState) erro
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	most := x.sizes[key]
+	if x.anew[key] {
+		return nil
+	}
 	if set.Replicas >= most || x.ends(cluster, set.Name) {
 		x.sizes[key] = set.Replicas
 		return nil

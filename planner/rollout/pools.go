@@ -36,19 +36,26 @@ func (p pools) setRollout(ctx context.Context, seen view, set *regions.StatefulS
 // onFresh acts on a fresh picture of one pool of the step's cluster, and tries again if the set has changed in between
 // or is not ready for the act.
 func (p pools) onFresh(ctx context.Context, pool string, act func(context.Context, view, *regions.StatefulSetState) error) error {
+	return p.until(ctx, time.Second, func(ctx context.Context, seen view) error {
+		set, err := poolIn(seen, p.step.Cluster, pool)
+		if err != nil {
+			return err
+		}
+		return act(ctx, seen, set)
+	})
+}
+
+// until looks at the step's cluster again and again, until do has no more reason to (notYet, ErrChanged).
+func (p pools) until(ctx context.Context, recheck time.Duration, do func(context.Context, view) error) error {
 	clusters := []string{p.step.Cluster}
 	return p.waits().poll(ctx, wait{
-		clusters: clusters, deadline: p.timeout(), recheck: time.Second,
+		clusters: clusters, deadline: p.timeout(), recheck: recheck,
 		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
 			seen := p.observeAll(ctx, clusters)
 			if missing := seen.silent(clusters); len(missing) > 0 {
 				return missing, nil
 			}
-			set, err := poolIn(seen, p.step.Cluster, pool)
-			if err != nil {
-				return nil, err
-			}
-			return retryChanged(act(ctx, seen, set), p.step.Cluster)
+			return retryChanged(do(ctx, seen), p.step.Cluster)
 		},
 	})
 }

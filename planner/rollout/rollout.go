@@ -84,6 +84,7 @@ type execution struct {
 	due    map[string]bool            // StatefulSets whose overlay is still to be applied, as cluster/name
 	sizes  map[string]int             // the most replicas that each StatefulSet had
 	made   map[string]bool            // StatefulSets that this run made, as cluster/name
+	anew   map[string]bool            // StatefulSets that this run is deleting around their pods, to make them anew
 	first  map[string]map[string]any  // the first pod template seen of each StatefulSet whose template the plan does not know
 	again  map[regions.ReplicaID]bool // replicas that this run has started again
 }
@@ -100,7 +101,7 @@ func Run(ctx context.Context, ports Ports, work Work, plan *planner.Plan) error 
 	x := &execution{
 		Ports: ports, Work: work, plan: plan, fleet: newFleet(), number: map[string]int{},
 		due: dueSets(plan), sizes: map[string]int{}, made: map[string]bool{}, first: map[string]map[string]any{},
-		again:       map[regions.ReplicaID]bool{},
+		again: map[regions.ReplicaID]bool{}, anew: map[string]bool{},
 		noEvictions: noEvictions{told: map[string]bool{}},
 	}
 	x.lock = newLock(x.Now, x.LeaseTTL)

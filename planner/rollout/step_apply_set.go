@@ -19,7 +19,9 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 	if err != nil {
 		return fmt.Errorf("read %s before applying %s: %w", a.step.Cluster, ref, err)
 	}
-	if planner.FindSet(state, ref.Name) == nil {
+	if set := planner.FindSet(state, ref.Name); set != nil {
+		object = regions.WithVolumes(object, set.Volumes) // only a StatefulSet that is made anew gets others
+	} else {
 		if len(state.Adrift(ref.Name)) == 0 {
 			a.makes(a.step.Cluster, ref.Name)
 			return a.install(ctx, object, ref)
@@ -72,7 +74,7 @@ func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterSta
 			}
 			state = v.states[a.step.Cluster]
 			if slices.Contains(state.Ending, pool) {
-				return []string{fmt.Sprintf("StatefulSet %s of %s to be gone, which somebody deleted", pool, a.step.Cluster)}, nil
+				return []string{fmt.Sprintf("StatefulSet %s of %s to be gone, which was deleted", pool, a.step.Cluster)}, nil
 			}
 			return nil, nil
 		},

@@ -11,11 +11,11 @@ import (
 )
 
 // guardReplaced runs an act on a replica that is replaced. If that takes it down, it is guarded like a restart. One that is down already
-// waits for no other, which may have lost its disk as well.
+// waits for no other, which may have lost its disk as well; but only if a person has named it.
 func (b stepBase) guardReplaced(ctx context.Context, takesDown []regions.ReplicaID, act func(context.Context, view) error) error {
 	id := b.step.Payload.Targets[0]
 	pod := planner.FindPod(b.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
-	if len(takesDown) == 0 || pod == nil || !pod.Up() {
+	if len(takesDown) == 0 || !b.step.Payload.NewDisks && (pod == nil || !pod.Up()) {
 		return b.unhindered().run(ctx, nil, act)
 	}
 	return b.guard().runAfter(ctx, takesDown, restartStep{b}.handOver, act)
@@ -25,7 +25,9 @@ func (b stepBase) guardReplaced(ctx context.Context, takesDown []regions.Replica
 // that the same command does not replace it again before that.
 func (b stepBase) replaced(ctx context.Context) error {
 	later := b.plan.Steps[b.number[b.step.ID]:]
-	if slices.ContainsFunc(later, func(s planner.Step) bool { return s.Traits().News == regions.ChangeReplaced }) {
+	if slices.ContainsFunc(later, func(s planner.Step) bool {
+		return s.Traits().News == regions.ChangeReplaced && slices.Equal(s.Payload.Targets, b.step.Payload.Targets)
+	}) {
 		return nil
 	}
 	return b.noteMove(ctx, b.step.Payload.Targets[0], regions.MoveReplaced, func(m *regions.Move) { m.Ended = true })

@@ -39,7 +39,8 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	given := &a.session.Given
 	said := planner.Basis{
 		ForceManagers: given.ForceManagers, Again: given.Again && saved.Again, NewCA: given.NewCA, ExpectNodes: given.ExpectNodes,
-		Rebuilt: given.Rebuilt, LoseDisk: given.LoseDisk, LeaveClaims: given.LeaveClaims,
+		Rebuilt: given.Rebuilt, LoseDisk: given.LoseDisk, LeaveClaims: given.LeaveClaims, NewDisks: given.NewDisks,
+		RestartToGrow: given.RestartToGrow,
 	}.Overrides()
 	wanted := saved.Overrides()
 	isIn := func(list []string) func(string) bool {

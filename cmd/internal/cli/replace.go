@@ -18,26 +18,50 @@ type replaceCmd struct{ *app }
 func replaceCommand(a *app) *cobra.Command {
 	c := replaceCmd{a}
 	var how consent
+	var all bool
 	cmd := &cobra.Command{
-		Use:   "replace CLUSTER/POD",
+		Use:   "replace CLUSTER/POD | --all",
 		Short: "Give a replica an empty disk, and make it a member again",
 		Long: "replace is for a replica whose disk is lost or damaged, or whose cluster was rebuilt. Its former member is taken out\n" +
 			"of the database, and it joins as a new one and gets its data from the others. The former disk is kept under another\n" +
-			"name: see `quorate volumes`. After an interruption or a crash run the same command again.",
-		Example: "  quorate replace use1/bank-2 --dry-run\n  quorate replace use1/bank-2",
+			"name: see `quorate volumes`. After an interruption or a crash run the same command again.\n\n" +
+			"With --all it moves the database to disks of another class or size, after `quorate apply --new-disks`: one replica\n" +
+			"after the other, each until the database is whole again.",
+		Example: "  quorate replace use1/bank-2 --dry-run\n  quorate replace use1/bank-2\n  quorate replace --all",
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 1 || !strings.Contains(args[0], "/") {
-				return failure.Invalid(fmt.Errorf("%s needs one replica as `quorate status` names it, such as use1/bank-2",
-					cmd.CommandPath()))
+			if all && len(args) == 0 || !all && len(args) == 1 && strings.Contains(args[0], "/") {
+				return nil
 			}
-			return nil
+			return failure.Invalid(fmt.Errorf("%s needs either one replica as `quorate status` names it, such as use1/bank-2, or --all",
+				cmd.CommandPath()))
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return c.replace(cmd.Context(), args, how) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if all {
+				return c.change(cmd.Context(), change{consent: how, plan: c.planAll})
+			}
+			return c.replace(cmd.Context(), args, how)
+		},
 	}
+	cmd.Flags().BoolVar(&all, "all", false, "every replica whose volume has another class or size than the topology says")
 	changeFlags(cmd, &how)
 	expectNodesFlag(cmd, a)
 	leaveClaimsFlag(cmd, a)
+	cmd.MarkFlagsMutuallyExclusive("all", "leave-claims")
 	return cmd
+}
+
+// planAll returns the plan that moves all replicas to the disks of the topology.
+func (a replaceCmd) planAll(ctx context.Context) (planned, error) {
+	w, observed, err := a.session.Look(ctx, false, session.CountVoters)
+	if err != nil {
+		return planned{}, err
+	}
+	w.Aside, w.Given.NewDisks = true, true
+	observed = session.AskMembers(ctx, w, observed)
+	session.AskVolumeRights(ctx, w, w.Names())
+	session.AskStorage(ctx, w, observed)
+	session.AskRoom(ctx, w, observed)
+	return planned{w, observed, planner.BuildReplaceAll(w.Input(observed))}, nil
 }
 
 func (a replaceCmd) replace(ctx context.Context, args []string, how consent) error {

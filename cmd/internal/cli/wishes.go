@@ -45,6 +45,11 @@ func planFlags(cmd *cobra.Command, a *app) {
 		"client needs a new certificate")
 	flags.StringArrayVar(&a.wishes.loseDisk, "lose-disk", nil, "start this `REPLICA`, such as use1/bank-2, again with an empty disk, and "+
 		"do nothing else: its volume claim is being deleted")
+	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-grow", false, "where volumes do not grow while they are mounted, restart one "+
+		"replica at a time")
+	flags.BoolVar(&a.wishes.NewDisks, "new-disks", false, "enlarge no volume, and give only new ones the size and class of the topology; "+
+		"then run quorate replace --all")
+	cmd.MarkFlagsMutuallyExclusive("restart-to-grow", "new-disks")
 	rebuiltFlag(cmd, a)
 	expectNodesFlag(cmd, a)
 	leaveClaimsFlag(cmd, a)
@@ -87,9 +92,9 @@ func (w wishes) disk(offline bool) (regions.ReplicaID, error) {
 	case len(w.loseDisk) > 1:
 		return regions.ReplicaID{}, failure.Advise(failure.Invalid(errors.New("--lose-disk takes one replica at a time")),
 			"name the next one once the data of the first is whole again, which the command waits for")
-	case offline || w.Again || len(w.ForceManagers)+len(w.Without) > 0:
+	case offline || w.Again || w.NewDisks || w.RestartToGrow || len(w.ForceManagers)+len(w.Without) > 0:
 		return regions.ReplicaID{}, failure.Invalid(errors.New("--lose-disk starts one replica again and does nothing else: remove " +
-			"--offline, --again, --force-manager and --without"))
+			"--offline, --again, --force-manager, --new-disks, --restart-to-grow and --without"))
 	}
 	id, err := regions.ParseReplicaID(w.loseDisk[0])
 	if err != nil {

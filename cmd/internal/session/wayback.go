@@ -30,7 +30,8 @@ type foresight struct{ *Session }
 // must be the ones that run now. A run that was cut off has changed some of them already. Then what it put on record in
 // most clusters counts: it does so in all of them before it takes a replica down.
 func (s foresight) foresee(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) {
-	if w.TakesBack != "" || w.Aside || plan.Summary.Disruptive == 0 || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
+	restarts := slices.ContainsFunc(plan.Steps, func(s planner.Step) bool { return s.Disruptive() && !s.Traits().Resizes })
+	if w.TakesBack != "" || w.Aside || !restarts || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
 		return
 	}
 	w.Back = &Seen{}

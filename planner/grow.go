@@ -1,0 +1,122 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/regions"
+)
+
+// Kubernetes lets a claim ask for more, but nobody change the volume templates of a StatefulSet (kubernetes/kubernetes#68737). So the
+// claims grow first, one after the other, and only then each StatefulSet is made anew around its pods (remake.go). How far that has come
+// is seen in the claims and the StatefulSets alone.
+
+// growsWithin is how long a mounted file system is given to follow its volume. A kubelet looks once a minute (--sync-frequency).
+const growsWithin = 3 * time.Minute
+
+// GrowsWithin returns how long a run waits for a file system to follow its volume, and for a driver to get over an error.
+func GrowsWithin(t *regions.Topology) time.Duration {
+	return min(growsWithin, t.Spec.Rollout.TimeoutDuration()/2)
+}
+
+// Mounted reports whether a replica's pod is on a node, which then has its volumes.
+func Mounted(state regions.ClusterState, id regions.ReplicaID) bool {
+	pod := FindPod(state, id)
+	return pod != nil && pod.Node != ""
+}
+
+// toGrow returns the volumes that the plan enlarges, in rollout order. Those that are mounted come first: the very first one shows what
+// the driver does with them.
+func toGrow(pic *picture) []regions.Volume {
+	if pic.NewDisks || pic.GoesBack {
+		return nil
+	}
+	var mounted, others []regions.Volume
+	for _, s := range pic.sites {
+		if len(growthRefusals(pic, s)) > 0 || pic.Offers[s.name].Denied && !s.otherVolumes() {
+			continue
+		}
+		for _, v := range s.volumes(regions.TooSmall) {
+			if Mounted(s.state, v.Replica) {
+				mounted = append(mounted, v)
+			} else {
+				others = append(others, v)
+			}
+		}
+	}
+	return slices.Concat(mounted, others)
+}
+
+// grow enlarges the volumes. It takes no replica down and asks for nobody's health, since a full disk may be why a replica is down.
+func grow(pic *picture, d *draft) {
+	for i, v := range toGrow(pic) {
+		id, why := v.Replica, ""
+		switch {
+		case v.Asked():
+			why = "its claim asks for that already"
+		case i == 0 && !pic.RestartToGrow:
+			why = "the first one shows whether the driver enlarges volumes that are mounted"
+		}
+		d.link(Step{
+			ID: id.Cluster + "/grow/" + v.Claim.Name, Kind: KindGrow, Cluster: id.Cluster, Region: pic.Topology.RegionOf(id.Cluster),
+			Summary: fmt.Sprintf("enlarge %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), Why: why,
+			Payload: Payload{Targets: []regions.ReplicaID{id}, Claim: v.Claim.Name, Size: v.Want.Size, Remounts: pic.RestartToGrow},
+		})
+	}
+	for _, id := range toRemount(pic) {
+		if !pic.serves(id) {
+			remountOne(pic, d, id, ConditionRunning) // it may need others before it is ready
+		}
+	}
+}
+
+// toRemount returns the replicas that are restarted unless their file systems have grown by then.
+func toRemount(pic *picture) []regions.ReplicaID {
+	var out []regions.ReplicaID
+	for _, v := range toGrow(pic) {
+		mounted := slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool {
+			return s.Cluster == v.Replica.Cluster && Mounted(s, v.Replica)
+		})
+		if pic.RestartToGrow && mounted && !slices.Contains(out, v.Replica) {
+			out = append(out, v.Replica)
+		}
+	}
+	return out
+}
+
+// remount restarts those that serve, as carefully as an update. It comes after one, whose restarts may have done the same.
+func remount(pic *picture, d *draft) {
+	done := 0
+	for _, id := range toRemount(pic) {
+		if pic.serves(id) && remountOne(pic, d, id, ConditionReady) {
+			checkHealth(pic, d, remountID(id))
+			soak(d, remountID(id), pic.Topology.Spec.Rollout.SoakDuration())
+			done++
+		}
+	}
+	if done > 0 {
+		d.note("where a driver enlarges no volume that is attached, the replica's StatefulSet is deleted around its pods while that " +
+			"replica is away, and made anew")
+	}
+}
+
+func remountID(id regions.ReplicaID) string { return id.Cluster + "/remount/" + id.Pod() }
+
+// remountOne adds the step that restarts a replica, unless that has to wait.
+func remountOne(pic *picture, d *draft, id regions.ReplicaID, until Condition) bool {
+	step := d.exposed(Step{
+		ID: remountID(id), Kind: KindRemount, Cluster: id.Cluster, Region: pic.Topology.RegionOf(id.Cluster),
+		Summary: "restart " + id.String() + ", so that its file system grows", Why: "unless it has grown by then",
+		Disrupts: []regions.ReplicaID{id}, Payload: Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: until},
+	})
+	if d.putOffForDisk(pic.poolNamed(id), step) || !d.keepsPromise(step) {
+		return false
+	}
+	if until == ConditionReady {
+		d.takeDown(step)
+	} else {
+		d.link(step)
+	}
+	return true
+}

@@ -1,0 +1,169 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/regions"
+)
+
+// newDisksWay is what people can do where volumes cannot grow.
+const newDisksWay = "move to new disks: `quorate apply --new-disks`, then `quorate replace --all`"
+
+// checkVolumes refuses a plan that could not give every replica the volumes of the topology. Where the StatefulSets have its templates
+// already, the same is only noted: whoever moves to new disks must be able to apply other changes meanwhile.
+func checkVolumes(pic *picture, d *draft) {
+	if !pic.initialised || pic.GoesBack {
+		return
+	}
+	for _, s := range pic.sites {
+		switch {
+		case s.away():
+		case pic.NewDisks:
+			refuseUnknownClass(pic, d, s)
+		case s.otherVolumes():
+			d.plan.Refusals = append(d.plan.Refusals, slices.Concat(otherDisks(pic, s), growthRefusals(pic, s))...)
+		}
+		for _, p := range s.pools {
+			refuseRemake(pic, d, p)
+		}
+	}
+	noteVolumes(pic, d)
+}
+
+// otherDisks returns the refusal for volumes that would have to shrink, or to change their class.
+func otherDisks(pic *picture, s *site) []Refusal {
+	refusal := Refusal{Code: "other-disks", Cluster: s.name}
+	switch class, large := s.volumes(regions.OtherClass), s.volumes(regions.TooLarge); {
+	case len(class) > 0:
+		refusal.Message = fmt.Sprintf("%s: the topology names class %s, and %s in class %s: a volume stays in its class", s.name,
+			class[0].Want.Class, claimsAre(class), regions.InLine(class[0].Claim.Class))
+		refusal.Hint = "put the former class back, or " + newDisksWay
+	case len(large) > 0:
+		refusal.Message = fmt.Sprintf("%s: the topology says %s, and %s larger, up to %s: no volume shrinks", s.name, large[0].Want.Size,
+			claimsAre(large), largest(large))
+		refusal.Hint = sizeLine(pic, largest(large), []string{s.name}) + ", or " + newDisksWay
+	default:
+		return nil
+	}
+	return []Refusal{refusal}
+}
+
+// growthRefusals returns what keeps the volumes of a cluster from growing.
+func growthRefusals(pic *picture, s *site) []Refusal {
+	small, offer := s.volumes(regions.TooSmall), pic.Offers[s.name]
+	if len(small) == 0 {
+		return nil
+	}
+	cannot := func(why, hint string) []Refusal {
+		return []Refusal{{Code: "cannot-grow", Cluster: s.name, Message: s.name + ": " + why, Hint: hint}}
+	}
+	refused := slices.DeleteFunc(slices.Clone(small), func(v regions.Volume) bool { return offer.Refused[v.Claim.Name] == "" })
+	infeasible := slices.IndexFunc(small, func(v regions.Volume) bool {
+		return v.Asked() && v.Claim.Resize.Stage == regions.ResizeInfeasible
+	})
+	switch short := lackingQuota(offer.Quotas, moreByClass(small, s.newVolumes())); {
+	case offer.Problem != "":
+		return cannot("it could not be asked whether its volumes may grow: "+regions.InLine(offer.Problem), "run the same command again")
+	case short != "":
+		return cannot(short, "raise that quota, or write a smaller size")
+	case len(refused) > 0:
+		return cannot(fmt.Sprintf("%s not allowed to grow to %s: %s", claimsAre(refused), refused[0].Want.Size,
+			regions.InLine(offer.Refused[refused[0].Claim.Name])),
+			"if the driver can enlarge volumes, set allowVolumeExpansion in StorageClass "+regions.InLine(refused[0].Claim.Class)+
+				"; or "+newDisksWay)
+	case infeasible >= 0:
+		v := small[infeasible]
+		return cannot(fmt.Sprintf("the driver cannot enlarge %s to %s: %s", regions.InLine(v.Claim.Name), v.Want.Size,
+			regions.InLine(v.Claim.Resize.Answer)), "write a smaller size, or "+newDisksWay)
+	}
+	return inUse(pic, s, small)
+}
+
+// inUse returns the refusal for a volume that has shown that it does not grow while it is mounted, unless people allow restarts.
+func inUse(pic *picture, s *site, small []regions.Volume) []Refusal {
+	at := slices.IndexFunc(small, func(v regions.Volume) bool {
+		r := v.Claim.Resize
+		lasts := r.Stage == regions.ResizeOnNode && !r.Since.IsZero() && pic.Now.Sub(r.Since) >= GrowsWithin(pic.Topology)
+		return Mounted(s.state, v.Replica) && (r.Stage == regions.ResizeInUse || lasts)
+	})
+	if at < 0 || pic.RestartToGrow {
+		return nil
+	}
+	return []Refusal{{Code: "volume-in-use", Cluster: s.name, Message: NotWhileMounted(small[at]), Hint: RestartToGrowHint}}
+}
+
+// RestartToGrowHint says how to go on where volumes do not grow while they are mounted.
+const RestartToGrowHint = "to go on with one restart at a time: quorate apply --restart-to-grow"
+
+// NotWhileMounted says that a volume does not grow while it is mounted.
+func NotWhileMounted(v regions.Volume) string {
+	text := fmt.Sprintf("%s does not grow while it is mounted: it still has %s of %s", v, v.Claim.Capacity, v.Claim.Size)
+	if answer := v.Claim.Resize.Answer; answer != "" {
+		text += " (" + regions.InLine(answer) + ")"
+	}
+	return text
+}
+
+// moreByClass returns how many bytes more the claims of each class ask for, if some grow and others are made.
+func moreByClass(growing []regions.Volume, made []regions.VolumeTemplate) map[string]int64 {
+	out := map[string]int64{}
+	for _, v := range growing {
+		out[v.Claim.Class] += max(0, regions.Bytes(v.Want.Size)-regions.Bytes(v.Claim.Size))
+	}
+	for _, v := range made {
+		out[v.Class] += regions.Bytes(v.Size)
+	}
+	return out
+}
+
+// lackingQuota says which quota has no room for that (Kubernetes, "Storage Resource Quota"); empty: all have.
+func lackingQuota(quotas []regions.Quota, more map[string]int64) string {
+	for _, q := range quotas {
+		var needed int64
+		for _, class := range slices.Sorted(maps.Keys(more)) {
+			if q.Resource == "requests.storage" || q.Resource == class+".storageclass.storage.k8s.io/requests.storage" {
+				needed += more[class]
+			}
+		}
+		if needed > 0 && q.Used+needed > q.Hard {
+			return fmt.Sprintf("the volumes need %s more, and ResourceQuota %s has %s of %s left", regions.SizeText(needed),
+				regions.InLine(q.Name), regions.SizeText(max(0, q.Hard-q.Used)), regions.InLine(q.Resource))
+		}
+	}
+	return ""
+}
+
+// refuseUnknownClass refuses a class in which no volume could be made.
+func refuseUnknownClass(pic *picture, d *draft, s *site) {
+	classes := pic.Offers[s.name].Classes
+	for _, v := range s.volumes(regions.OtherClass) {
+		if classes != nil && !slices.Contains(classes, v.Want.Class) {
+			d.refuse(Refusal{
+				Code: "no-such-class", Cluster: s.name, Message: fmt.Sprintf("%s has no StorageClass %s", s.name, v.Want.Class),
+				Hint: "name one of those that it has: " + regions.InLine(strings.Join(classes, ", ")),
+			})
+			return
+		}
+	}
+}
+
+// claimsAre begins a sentence about volumes of one cluster.
+func claimsAre(volumes []regions.Volume) string {
+	first := regions.InLine(volumes[0].Claim.Name)
+	if len(volumes) == 1 {
+		return first + " is"
+	}
+	return fmt.Sprintf("%s and %d more are", first, len(volumes)-1)
+}
+
+// largest returns the most that any of these claims asks for.
+func largest(volumes []regions.Volume) string {
+	var most int64
+	for _, v := range volumes {
+		most = max(most, regions.Bytes(v.Claim.Size))
+	}
+	return regions.SizeText(most)
+}

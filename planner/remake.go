@@ -1,0 +1,128 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/regions"
+)
+
+// remake makes the StatefulSets anew whose volume templates differ from the topology. It comes after their updates, since the new one
+// knows of a single pod template, and before replicas are added, which get their volumes from it.
+func remake(pic *picture, d *draft) {
+	for _, p := range pic.pools() {
+		if !p.otherVolumes() {
+			continue
+		}
+		s := p.site
+		step := Step{
+			ID: s.name + "/remake/" + p.name, Kind: KindRemake, Cluster: s.name, Region: s.region,
+			Summary: fmt.Sprintf("delete StatefulSet %s of %s around its pods, and make it anew", p.name, s.name),
+			Why:     "its volume templates cannot change otherwise; the pods run on, and none restarts",
+			Payload: Payload{Pool: p.name, NewDisks: pic.NewDisks},
+		}
+		if slices.ContainsFunc(d.plan.Held, func(h Held) bool { return h.Cluster == s.name }) {
+			d.putOff(step, "its replicas have to be restarted first")
+			continue
+		}
+		d.link(step)
+	}
+}
+
+// refuseRemake refuses to delete a StatefulSet with which more would go than its volume templates. It asks people to pause a tool that
+// would make the StatefulSet itself, without room for its pods or without a partition.
+func refuseRemake(pic *picture, d *draft, p *pool) {
+	s := p.site
+	set := FindSet(s.state, p.name)
+	remounts := slices.ContainsFunc(toRemount(pic), func(id regions.ReplicaID) bool { return pic.poolNamed(id) == p })
+	if set == nil || !p.otherVolumes() && !remounts {
+		return
+	}
+	cannot := func(why, hint string) {
+		d.refuse(Refusal{
+			Code: "cannot-remake", Cluster: s.name, Hint: hint,
+			Message: fmt.Sprintf("%s: StatefulSet %s has to be deleted around its pods and made anew, but %s", s.name, p.name, why),
+		})
+	}
+	if textAt(s.desiredSet(p.name), "spec.persistentVolumeClaimRetentionPolicy.whenDeleted") == "Delete" {
+		cannot("its volume claims are set to go with it", "set persistentVolumeClaimRetentionPolicy.whenDeleted to Retain")
+	}
+	if fields := p.foreignFields(*set); len(fields) > 0 {
+		cannot("its pod template has fields of others, without which the replicas would restart: "+enumerate(fields),
+			"add them to the topology with the values that they have, by spec.patches; or take them out first")
+	}
+	if set.AppliedBy != "" {
+		d.note(fmt.Sprintf("%s applies StatefulSet %s in %s: pause it there before this run, and let it go on once it has the new "+
+			"overlay; it would make the StatefulSet again as it was", set.AppliedBy, p.name, s.name))
+	}
+}
+
+// foreignFields returns the fields of the pod template that others have set and that the overlay lacks, each with its manager.
+func (p *pool) foreignFields(set regions.StatefulSetState) []string {
+	object := findSetObject(p.site.objects, p.name)
+	if object == nil {
+		return nil
+	}
+	added := slices.DeleteFunc(diffObjects(inSet(podTemplate(p.site.desiredSet(p.name))), inSet(podTemplate(object.After))),
+		func(f FieldChange) bool { return f.Before != nil })
+	var out []string
+	for _, w := range set.TemplateWriters {
+		among := func(f FieldChange) bool { return samePath(f.Path, w.Field) || samePath(w.Field, f.Path) }
+		if slices.ContainsFunc(added, among) && !hasDefault(w.Field) {
+			out = append(out, regions.InLine(fmt.Sprintf("%s (%s)", strings.TrimPrefix(w.Field, "."), w.Manager)))
+		}
+	}
+	return out
+}
+
+// hasDefault reports whether an API server fills in this field of a pod template (kubernetes, pkg/apis/core/v1/defaults.go). Whoever made
+// an object without server-side apply owns these too.
+func hasDefault(field string) bool {
+	return slices.Contains([]string{
+		"dnsPolicy", "restartPolicy", "schedulerName", "securityContext", "terminationGracePeriodSeconds", "serviceAccount",
+		"imagePullPolicy", "resources", "terminationMessagePath", "terminationMessagePolicy", "protocol", "scheme", "path", "apiVersion",
+		"fieldRef", "resourceFieldRef", "defaultMode", "timeoutSeconds", "periodSeconds", "successThreshold", "failureThreshold", "type",
+	}, field[strings.LastIndexByte(field, '.')+1:])
+}
+
+// RunningTemplate returns the pod template that all pods of a StatefulSet run. If there is none, or if pods are missing or leaving, it
+// says instead what a StatefulSet has to wait for before it is made anew.
+func RunningTemplate(state regions.ClusterState, set regions.StatefulSetState) (template map[string]any, waitsFor string) {
+	if set.ObservedGeneration < set.Generation {
+		return nil, fmt.Sprintf("the StatefulSet controller of %s to process the newest %s", state.Cluster, set.Name)
+	}
+	pods := slices.DeleteFunc(slices.Clone(state.Pods), func(p regions.PodState) bool { return p.ID.Pool != set.Name })
+	revision := set.UpdateRevision
+	for i, pod := range pods {
+		switch {
+		case pod.Terminating || pod.ID.Ordinal >= set.Replicas:
+			return nil, "the pod of " + pod.ID.String() + " to end"
+		case pod.Loose != nil:
+			return nil, pod.ID.String() + " to belong to its StatefulSet"
+		case i > 0 && pod.Revision != revision:
+			return nil, fmt.Sprintf("all pods of %s in %s to run the same template", set.Name, state.Cluster)
+		}
+		revision = pod.Revision
+	}
+	at := slices.IndexFunc(set.Revisions, func(r regions.Revision) bool { return r.Name == revision && r.Template != nil })
+	switch {
+	case len(pods) < set.Replicas:
+		return nil, fmt.Sprintf("all pods of %s in %s to exist", set.Name, state.Cluster)
+	case at < 0:
+		return nil, fmt.Sprintf("ControllerRevision %s of %s", regions.InLine(revision), state.Cluster)
+	}
+	return plainTemplate(set.Revisions[at].Template), ""
+}
+
+// onlyVolumes reports whether nothing of a StatefulSet changes but its volume templates, which no apply does.
+func (c ObjectChange) onlyVolumes() bool {
+	return len(c.Fields) > 0 && !slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
+		return !strings.HasPrefix(f.Path, "spec.volumeClaimTemplates")
+	})
+}
+
+// remakes reports whether the plan deletes a StatefulSet around its pods.
+func (p *Plan) remakes(cluster, pool string) bool {
+	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Traits().Orphans && s.Cluster == cluster && s.Payload.Pool == pool })
+}

@@ -1,0 +1,159 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/regions"
+)
+
+// BuildReplaceAll makes the plan that gives a new disk to every replica whose volumes differ from the topology in size or class: one
+// after the other, each until the database is whole again. The volumes show who is left, so the same command goes on after a crash.
+func BuildReplaceAll(in Input) *Plan {
+	p := write(newPicture(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, replaceAll})
+	p.Summary.Added = 0 // what the topology adds is for an apply
+	return p
+}
+
+func replaceAll(pic *picture, d *draft) {
+	if !mayReplace(pic, d, "") {
+		return
+	}
+	due := toReplace(pic)
+	for _, refuse := range []func(*picture, *draft, []replacement){refuseFormerTemplates, refuseUnchecked, refuseEach, refuseNoNewDisks} {
+		if refuse(pic, d, due); len(d.plan.Refusals) > 0 {
+			return
+		}
+	}
+	if len(due) == 0 {
+		d.note("every volume has the size and the class that the topology says")
+		return
+	}
+	listsFirst(pic, d)
+	for i, r := range due {
+		r.among, r.follows = true, i > 0
+		r.plan(d)
+		if i < len(due)-1 {
+			soak(d, r.stepID("replaced"), soakTime(pic, i))
+		}
+	}
+}
+
+// toReplace returns the replacements in their order: one that an earlier run began, then that of a replica that is down, then the others
+// as updates take them. If only the last look at the database is left, it returns the replacement that waits for that.
+func toReplace(pic *picture) []replacement {
+	var begun, down, up, ended []replacement
+	for _, s := range pic.sites {
+		misfits := s.misfits()
+		for _, id := range (Restart{}).In(pic.Topology, s.state) {
+			r := replacementOf(pic, id)
+			differs := slices.ContainsFunc(misfits, func(v regions.Volume) bool { return v.Replica == id })
+			switch {
+			case r.earlier != nil && !r.earlier.Ended:
+				begun = append(begun, r)
+			case differs && pic.serves(id):
+				r.earlier = nil
+				up = append(up, r)
+			case differs:
+				r.earlier = nil
+				down = append(down, r)
+			case r.earlier != nil:
+				ended = []replacement{r}
+			}
+		}
+	}
+	if due := slices.Concat(begun, down, up); len(due) > 0 {
+		return due
+	}
+	return ended
+}
+
+// refuseFormerTemplates refuses while a new disk would be like the old one.
+func refuseFormerTemplates(pic *picture, d *draft, _ []replacement) {
+	for _, p := range pic.pools() {
+		if p.want > 0 && (p.otherVolumes() || FindSet(p.site.state, p.name) == nil) {
+			d.refuse(Refusal{
+				Code: "former-volumes", Cluster: p.site.name, Hint: "have it made anew first: quorate apply --new-disks",
+				Message: fmt.Sprintf("%s: no StatefulSet %s would make the volumes that the topology says", p.site.name, p.name),
+			})
+		}
+	}
+}
+
+// refuseUnchecked refuses if nobody could tell when the next disk may go: all data might be lost, with every replica ready.
+func refuseUnchecked(pic *picture, d *draft, due []replacement) {
+	if len(due) > 1 && pic.Profile.Hooks.Gate == nil {
+		d.refuse(Refusal{
+			Code: "no-gate", Message: "quorate does not know how to ask this database whether a replica has its data again",
+			Hint: "replace one after the other, and make sure of that in between: quorate replace " + due[0].id().String(),
+		})
+	}
+}
+
+// refuseEach refuses what would refuse one of the replacements when its turn has come. Only the first replica may be down.
+func refuseEach(pic *picture, d *draft, due []replacement) {
+	for i, r := range due {
+		checks := []func(*draft){r.refuseStatic, r.refuseMissing, r.refuseDenied}
+		if i == 0 {
+			checks = r.checks()
+		}
+		if !passesAll(d, checks) {
+			return
+		}
+	}
+	others := slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool {
+		return len(due) < 2 || !d.members.Down[id] || id == due[0].id()
+	})
+	if len(others) > 0 {
+		d.refuse(Refusal{
+			Code: "replicas-down", Cluster: others[0].Cluster, Hint: "bring them back first: see `quorate status`",
+			Message: "one disk after the other goes only while the database is whole, and these replicas are down: " + joinIDs(others),
+		})
+	}
+}
+
+// refuseNoNewDisks refuses if a replica would give up its disk and get none, or one that is too small for its data. The former disks are
+// kept, so a quota counts both.
+func refuseNoNewDisks(pic *picture, d *draft, due []replacement) {
+	for _, s := range pic.sites {
+		refuseUnknownClass(pic, d, s)
+		var made []regions.VolumeTemplate
+		for _, r := range due {
+			if r.pool.site == s && r.earlier == nil {
+				made = append(made, r.pool.wantedVolumes()...)
+			}
+		}
+		if short := lackingQuota(pic.Offers[s.name].Quotas, moreByClass(nil, made)); short != "" {
+			d.refuse(Refusal{
+				Code: "no-room", Cluster: s.name, Message: s.name + ": " + short + ", and the former disks are kept",
+				Hint: "raise that quota; or replace one at a time, and delete each former disk: see `quorate volumes`",
+			})
+		}
+	}
+	for _, r := range due {
+		if used, size := r.used(), r.newSize(); size > 0 && used > size {
+			d.refuse(Refusal{
+				Code: "no-room", Cluster: r.id().Cluster, Hint: "write a larger size",
+				Message: fmt.Sprintf("%s has %s of data, and its new disk would have %s", r.id(), gigabytes(used), gigabytes(size)),
+			})
+			return
+		}
+	}
+}
+
+// used returns the bytes of data that the database says the replica has; 0 if it was not asked.
+func (r replacement) used() (bytes int64) {
+	for _, disk := range r.Room.Disks {
+		if disk.Host == Host(r.Topology, r.id()) {
+			bytes += disk.Used
+		}
+	}
+	return bytes
+}
+
+func (r replacement) newSize() (bytes int64) {
+	for _, v := range r.pool.wantedVolumes() {
+		bytes += regions.Bytes(v.Size)
+	}
+	return bytes
+}

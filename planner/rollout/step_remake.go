@@ -1,0 +1,175 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// remakeStep gives a StatefulSet the volume templates of the topology.
+type remakeStep struct{ stepBase }
+
+func (r remakeStep) satisfied(ctx context.Context) (bool, string) {
+	set := planner.FindSet(r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster], r.step.Payload.Pool)
+	return set != nil && !planner.OtherVolumes(*set, remaking(r).desired()), "it has these volume templates already"
+}
+
+func (r remakeStep) perform(ctx context.Context) error {
+	var gone *orphaned
+	err := r.pools().onFresh(ctx, r.step.Payload.Pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) (err error) {
+		if err = r.mayGo(seen.states[r.step.Cluster], set); err == nil {
+			gone, err = remaking(r).orphan(ctx, seen)
+		}
+		return err
+	})
+	if gone == nil {
+		return err
+	}
+	return remaking(r).finish(ctx, *gone, regions.VolumesOf(remaking(r).desired()), err)
+}
+
+// mayGo is nil once all pods run the planned template, and no volume is left to grow: the new StatefulSet would hide both.
+func (r remakeStep) mayGo(state regions.ClusterState, set *regions.StatefulSetState) error {
+	if err := r.asPlanned(state.Cluster, set); err != nil {
+		return err
+	}
+	switch waits, err := r.unproved(state, *set); {
+	case err != nil:
+		return err
+	case len(waits) > 0:
+		return notYet(waitText(waits))
+	}
+	stay := min(set.Replicas, applyStep(r).wanted(set.Name))
+	for _, v := range regions.VolumesIn(state, set.Name, stay, regions.VolumesOf(remaking(r).desired())) {
+		switch {
+		case r.step.Payload.NewDisks || v.Fit() != regions.TooSmall:
+		case !v.Asked():
+			return outdated(fmt.Sprintf("%s has come meanwhile, with only %s", v, v.Claim.Capacity))
+		case planner.Mounted(state, v.Replica):
+			return notYet(fmt.Sprintf("the file system of %s to grow", v))
+		}
+	}
+	return nil
+}
+
+// remaking deletes the StatefulSet of the step's pool around its pods, and makes it anew. A run that dies in between leaves what a
+// deletion by hand leaves, and the next one takes the pods up.
+type remaking struct{ stepBase }
+
+// orphaned is a StatefulSet as it was, with the template that its pods run.
+type orphaned struct {
+	set      regions.StatefulSetState
+	template map[string]any
+}
+
+// desired returns the overlay's StatefulSet.
+func (r remaking) desired() map[string]any {
+	objects := r.Desired[r.step.Cluster]
+	at := slices.IndexFunc(objects, func(o map[string]any) bool {
+		ref := planner.RefOf(o)
+		return ref.Is("StatefulSet") && ref.Name == r.step.Payload.Pool
+	})
+	if at < 0 {
+		return nil
+	}
+	return objects[at]
+}
+
+// orphan deletes the StatefulSet as it was seen. It returns nil if that has not happened, and both results if nobody knows.
+func (r remaking) orphan(ctx context.Context, seen view) (*orphaned, error) {
+	set, err := poolIn(seen, r.step.Cluster, r.step.Payload.Pool)
+	if err != nil {
+		return nil, err
+	}
+	if set.TakesClaims {
+		return nil, fmt.Errorf("the volume claims of StatefulSet %s in %s are set to go with it: set whenDeleted of its "+
+			"persistentVolumeClaimRetentionPolicy to Retain", set.Name, r.step.Cluster)
+	}
+	template, waitsFor := planner.RunningTemplate(seen.states[r.step.Cluster], *set)
+	if waitsFor != "" {
+		return nil, notYet(waitsFor)
+	}
+	detail := fmt.Sprintf("delete StatefulSet %s of %s around its %d pods, to make it anew", set.Name, r.step.Cluster, set.Replicas)
+	if err := r.intend(detail, seen); err != nil {
+		return nil, err
+	}
+	r.mark(true)
+	switch err := r.Resizing.Orphan(ctx, r.step.Cluster, *set); {
+	case errors.Is(err, ErrChanged):
+		if again := r.observeAll(ctx, []string{r.step.Cluster}); stands(again.states[r.step.Cluster], *set) {
+			r.mark(false)
+			return nil, err
+		}
+		return &orphaned{*set, template}, nil // the request was repeated after its answer was lost
+	case err != nil:
+		return &orphaned{*set, template}, fmt.Errorf("%s: %w", detail, err)
+	}
+	return &orphaned{*set, template}, r.wrote("StatefulSet/"+set.Name, "")
+}
+
+// stands reports whether this very StatefulSet is still there.
+func stands(state regions.ClusterState, set regions.StatefulSetState) bool {
+	now := planner.FindSet(state, set.Name)
+	return now != nil && now.UID == set.UID
+}
+
+// mark tells the rest of the run that the StatefulSet may be missing, smaller or of an older template for now.
+func (r remaking) mark(anew bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.anew[r.step.Cluster+"/"+r.step.Payload.Pool] = anew
+}
+
+// finish makes the StatefulSet anew, also after a failure or an abort: until then nobody makes a pod that is lost.
+func (r remaking) finish(ctx context.Context, gone orphaned, volumes []regions.VolumeTemplate, failed error) error {
+	ctx, cancel := r.Clock.WithTimeout(context.WithoutCancel(ctx), r.timeout())
+	defer cancel()
+	if err := r.create(ctx, gone, regions.WithVolumes(r.desired(), volumes), failed != nil); err != nil {
+		return errors.Join(failed, fmt.Errorf("make StatefulSet %s of %s anew (its pods run on, and the same command does it): %w",
+			gone.set.Name, r.step.Cluster, err))
+	}
+	r.mark(false)
+	return failed
+}
+
+// create makes the StatefulSet with the template that its pods run and with all its replicas, and then applies the object.
+func (r remaking) create(ctx context.Context, gone orphaned, object map[string]any, failed bool) error {
+	apply, was := applyStep(r), gone.set
+	state, err := apply.settled(ctx, was.Name)
+	switch {
+	case err != nil:
+		return err
+	case stands(state, was) && failed:
+		return nil
+	case planner.FindSet(state, was.Name) != nil:
+		return fmt.Errorf("somebody else has made it meanwhile: pause whatever applies the overlay of %s", r.step.Cluster)
+	}
+	if err := r.StatefulSets.Install(ctx, r.step.Cluster, planner.WithTemplate(object, gone.template), was.Replicas); err != nil {
+		return err
+	}
+	if err := errors.Join(r.wrote("StatefulSet/"+was.Name, ""), apply.known(ctx, was.Name)); err != nil {
+		return err
+	}
+	err = r.pools().onFresh(ctx, was.Name, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
+		if set.Replicas >= was.Replicas {
+			return nil
+		}
+		return r.pools().setRollout(ctx, seen, set, was.Replicas, was.Replicas) // the last pods were missing
+	})
+	if err == nil {
+		err = apply.apply(ctx, object)
+	}
+	if err != nil {
+		return err
+	}
+	return r.pools().onFresh(ctx, was.Name, func(_ context.Context, seen view, set *regions.StatefulSetState) error {
+		if set.ObservedGeneration < set.Generation || len(seen.states[r.step.Cluster].Adrift(set.Name)) > 0 {
+			return notYet(fmt.Sprintf("the StatefulSet controller of %s to take up the pods of %s", r.step.Cluster, set.Name))
+		}
+		return nil
+	})
+}

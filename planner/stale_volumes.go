@@ -1,0 +1,24 @@
+package planner
+
+import "slices"
+
+// remade returns what is expected of a StatefulSet that the saved plan makes anew: a run may have died while it was gone, and its last
+// pod with it.
+func (b PoolBasis) remade(now *pool) PoolBasis {
+	if now.live == nil || now.live.UID != b.UID {
+		b.UID, b.Want, b.Replicas = "", max(b.Want, b.Replicas), min(b.Want, b.Replicas, now.replicas())
+	}
+	return b
+}
+
+// movedVolumes names the volumes that would grow now in a cluster where the saved plan changes none: that cannot be taken back.
+func (s *Saved) movedVolumes(fresh *Plan) []Moved {
+	var out []Moved
+	for _, step := range fresh.Steps {
+		told := slices.ContainsFunc(out, func(m Moved) bool { return m.Cluster == step.Cluster })
+		if step.Traits().Resizes && !s.Resizes(step.Cluster) && !told {
+			out = append(out, Moved{"volume", step.Cluster, "a run would now " + step.Summary + ", which the plan does not do"})
+		}
+	}
+	return out
+}
