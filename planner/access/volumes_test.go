@@ -50,3 +50,22 @@ func TestRightsOnTheListOfMembers(t *testing.T) {
 		assert.Check(t, slices.Equal(verbs, want), "%s: %q", mode, verbs)
 	}
 }
+
+// Mode resize alone patches claims. It deletes the overlay's StatefulSets and no other, which mode apply may not.
+func TestRightsToResize(t *testing.T) {
+	t.Parallel()
+	for _, mode := range Modes() {
+		patches := slices.Contains(phrases(Needs(mode, site())), "patch persistentvolumeclaims in namespace bank")
+		assert.Check(t, patches == (mode == Resize), mode)
+	}
+	deleted := func(mode Mode) (names []string) {
+		for _, n := range Needs(mode, site()) {
+			if n.Resource == "statefulsets" && n.Verb == "delete" {
+				names = append(names, n.Name)
+			}
+		}
+		return names
+	}
+	assert.DeepEqual(t, deleted(Resize), []string{"bank"})
+	assert.DeepEqual(t, deleted(Apply), []string(nil))
+}

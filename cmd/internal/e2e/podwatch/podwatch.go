@@ -204,7 +204,7 @@ func (r *Recorder) Judge(t testing.TB, entries []journal.Entry) []string {
 
 // takingKinds are the kinds of steps that take a replica down, out of the database, or end it for good.
 func takingKinds() []string {
-	return []string{"partition", "replace", "restart", "remove", "shrink", "disk"}
+	return []string{"partition", "replace", "restart", "remount", "remove", "shrink", "disk"}
 }
 
 // moveTarget is the replica that a step takes down, as in <cluster>/partition/<pod>.

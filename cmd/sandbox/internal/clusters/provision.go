@@ -128,7 +128,7 @@ func storageClass(name string, isDefault bool) *storagev1.StorageClass {
 		Provisioner:          state.Provisioner,
 		ReclaimPolicy:        new(corev1.PersistentVolumeReclaimDelete),
 		VolumeBindingMode:    new(storagev1.VolumeBindingWaitForFirstConsumer),
-		AllowVolumeExpansion: new(true), // of what a claim asks for: nothing is behind it
+		AllowVolumeExpansion: new(true), // the player resizes them, while they are mounted
 	}
 	if isDefault {
 		class.Annotations = map[string]string{"storageclass.kubernetes.io/is-default-class": "true"}

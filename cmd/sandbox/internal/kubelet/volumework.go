@@ -22,6 +22,7 @@ const (
 
 // handleClaim provisions the volume of a claim that is the sandbox's and whose pod has a node: the
 // volume is bound to that node's zone, as a cloud's disks are. The volume controller binds the two.
+// A claim that has its volume may ask for a larger one.
 func (w *work) handleClaim(ctx context.Context, key string) error {
 	namespace, name, err := cache.SplitMetaNamespaceKey(key)
 	if err != nil {
@@ -34,10 +35,12 @@ func (w *work) handleClaim(ctx context.Context, key string) error {
 	if err != nil {
 		return fmt.Errorf("find claim %s: %w", key, err)
 	}
+	if claim.Spec.VolumeName != "" {
+		return w.resizeClaim(ctx, key, claim)
+	}
 	selected := claim.Annotations[annSelectedNode]
-	if claim.Annotations[annProvisioner] != state.Provisioner || selected == "" || claim.Spec.VolumeName != "" ||
-		claim.DeletionTimestamp != nil {
-		return nil // another's, not yet wanted, or done
+	if claim.Annotations[annProvisioner] != state.Provisioner || selected == "" || claim.DeletionTimestamp != nil {
+		return nil // another's, or not wanted
 	}
 	node, err := w.nodeLister.Get(selected)
 	if err != nil {

@@ -1,0 +1,84 @@
+package kubelet
+
+import (
+	"fmt"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// Each driver takes a claim from 50Gi to 100Gi as far as it can while the pods have it, one after the other; "" is a time without a pod.
+func TestPlayedDriversResize(t *testing.T) {
+	const (
+		grown  = "100Gi 100Gi  []"
+		onNode = "100Gi 50Gi NodeResizePending [Resizing FileSystemResizePending]"
+		failed = "50Gi 50Gi ControllerResizeInProgress [Resizing ControllerResizeError]"
+		freed  = "100Gi 50Gi NodeResizePending [Resizing ControllerResizeError FileSystemResizePending]"
+	)
+	for name, c := range map[string]struct {
+		driver map[string]string
+		pods   []types.UID
+		want   string // the sizes of the volume and of its file system, the stage, the conditions
+	}{
+		"mounted":               {nil, []types.UID{"a"}, grown},
+		"without a pod":         {nil, []types.UID{""}, onNode},
+		"at mount, same pod":    {map[string]string{annResize: resizeAtMount}, []types.UID{"a"}, onNode},
+		"at mount, next pod":    {map[string]string{annResize: resizeAtMount}, []types.UID{"a", "b"}, grown},
+		"detached, next pod":    {map[string]string{annResize: resizeDetached}, []types.UID{"a", "b"}, failed},
+		"detached, no pod":      {map[string]string{annResize: resizeDetached}, []types.UID{"a", ""}, freed},
+		"detached, then a pod":  {map[string]string{annResize: resizeDetached}, []types.UID{"a", "", "b"}, grown},
+		"fails for it":          {map[string]string{annResizeFails: "other,data-bank-0"}, []types.UID{"a"}, failed},
+		"fails for another one": {map[string]string{annResizeFails: "data-bank-01"}, []types.UID{"a"}, grown},
+	} {
+		claim := testClaim(nil)
+		volume := volumeFor(claim, "us-east1-b")
+		volume.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("50Gi")}
+		claim.Spec.VolumeName, claim.Status.Phase, claim.Status.Capacity = volume.Name, corev1.ClaimBound, volume.Spec.Capacity
+		class := &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "fast-ssd", Annotations: c.driver}}
+		for _, uid := range c.pods {
+			claim, volume = settle(t, testWork(t, claim, volume, class, podOn(claim, uid)), claim)
+		}
+		var conditions []corev1.PersistentVolumeClaimConditionType
+		for _, condition := range claim.Status.Conditions {
+			conditions = append(conditions, condition.Type)
+		}
+		got := fmt.Sprintf("%s %s %s %s", volume.Spec.Capacity.Storage(), claim.Status.Capacity.Storage(),
+			claim.Status.AllocatedResourceStatuses[corev1.ResourceStorage], conditions)
+		if got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// podOn is a pod that names the claim. One without a UID is on no node.
+func podOn(claim *corev1.PersistentVolumeClaim, uid types.UID) *corev1.Pod {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "bank-0", Namespace: claim.Namespace, UID: uid}}
+	pod.Spec.NodeName = string(uid)
+	pod.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{
+		PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name},
+	}}}
+	return pod
+}
+
+// settle looks at a claim more often than it has stages.
+func settle(t *testing.T, w *work, claim *corev1.PersistentVolumeClaim) (*corev1.PersistentVolumeClaim, *corev1.PersistentVolume) {
+	t.Helper()
+	for range 6 {
+		err := w.resizeClaim(t.Context(), "bank/data-bank-0", claim)
+		if err == nil {
+			claim, err = w.client.CoreV1().PersistentVolumeClaims("bank").Get(t.Context(), claim.Name, metav1.GetOptions{})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	volume, err := w.client.CoreV1().PersistentVolumes().Get(t.Context(), claim.Spec.VolumeName, metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return claim, volume
+}
