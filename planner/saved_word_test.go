@@ -32,7 +32,7 @@ func TestNoWishIsBelievedFromTheFile(t *testing.T) {
 	facts := []string{"Topology", "Profile", "Offline", "DatabaseID", "Clusters"}
 	wishes := reflect.ValueOf(planner.Basis{
 		ForceManagers: []string{"helm"}, Again: true, NewCA: true, ExpectNodes: true, Rebuilt: map[string]string{"use1": ""},
-		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, LeaveClaims: true,
+		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, LeaveClaims: true, NewDisks: true, RestartToGrow: true,
 	})
 	for i := range wishes.NumField() {
 		var one planner.Basis

@@ -1,9 +1,11 @@
 package planner_test
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 
@@ -11,90 +13,263 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestSmallerVolumes: if somebody enlarged the volumes by hand, a note says that new ones will have the original size.
-func TestSmallerVolumes(t *testing.T) {
+// store is a crew of one replica a cluster whose StatefulSets and claims have sizes and classes.
+type store struct {
+	*crew
+	want, live regions.VolumeTemplate
+	claims     map[string]regions.ClaimState // by cluster, where it differs from the live template
+	offer      regions.StorageOffer          // of use1
+	set        func(*regions.StatefulSetState)
+	all        bool // the command is replace --all
+}
+
+const oneEach = "us: use1*1; west: usw1*1; eu: euw1*1"
+
+func newStore(t *testing.T, profile string) *store {
+	t.Helper()
+	was := regions.VolumeTemplate{Name: "data", Size: "10Gi", Class: "ssd"}
+	return &store{
+		crew: newCrew(t, profile, oneEach), want: was, live: was, claims: map[string]regions.ClaimState{},
+		set: func(*regions.StatefulSetState) {},
+	}
+}
+
+func withVolume(set map[string]any, v regions.VolumeTemplate) map[string]any {
+	out, spec := maps.Clone(set), maps.Clone(set["spec"].(map[string]any))
+	out["spec"], spec["volumeClaimTemplates"] = spec, []any{map[string]any{
+		"metadata": map[string]any{"name": v.Name},
+		"spec":     map[string]any{"storageClassName": v.Class, "resources": map[string]any{"requests": map[string]any{"storage": v.Size}}},
+	}}
+	return out
+}
+
+func (s *store) in() planner.Input {
+	in := s.crew.in()
+	in.Now, in.Offers = time.Unix(3600, 0), map[string]regions.StorageOffer{"use1": s.offer}
+	for _, o := range in.Observed {
+		at := slices.IndexFunc(o.Objects, func(object regions.ObjectState) bool { return object.Ref.Is("StatefulSet") })
+		if at < 0 {
+			continue
+		}
+		object := &o.Objects[at]
+		in.Desired[o.Cluster][at], object.After = withVolume(in.Desired[o.Cluster][at], s.want), withVolume(object.After, s.want)
+		object.Live, o.State.StatefulSets[0].Volumes = withVolume(object.Live, s.live), []regions.VolumeTemplate{s.live}
+		s.set(&o.State.StatefulSets[0])
+		for i, c := range o.State.Claims {
+			own, differs := s.claims[o.Cluster]
+			if !differs {
+				own = has(s.live.Size, s.live.Class)
+			}
+			own.Name, own.Phase = c.Name, c.Phase
+			o.State.Claims[i] = own
+		}
+	}
+	return in
+}
+
+func has(size, class string) regions.ClaimState {
+	return regions.ClaimState{Size: size, Capacity: size, Class: class}
+}
+
+// asks returns a claim of 10Gi that asks for more, and has been at a stage for a while.
+func asks(size string, stage regions.ResizeStage, lasts time.Duration) regions.ClaimState {
+	return regions.ClaimState{
+		Size: size, Capacity: "10Gi", Class: "ssd", Resize: regions.Resize{Stage: stage, Since: time.Unix(3600, 0).Add(-lasts)},
+	}
+}
+
+func (s *store) everywhere(c regions.ClaimState) {
+	s.claims = map[string]regions.ClaimState{"use1": c, "usw1": c, "euw1": c}
+}
+
+func (s *store) plan() *planner.Plan {
+	if s.all {
+		return planner.BuildReplaceAll(s.in())
+	}
+	return planner.Build(s.in())
+}
+
+// moving has the StatefulSets make volumes of another class, for replace --all.
+func (s *store) moving() {
+	s.everywhere(has("10Gi", "ssd"))
+	s.want.Class, s.live.Class, s.all = "nvme", "nvme", true
+}
+
+func restartToGrow(in *planner.Input) { in.RestartToGrow = true }
+
+// inEach returns the IDs of a step in all clusters.
+func inEach(step string) string { return "use1/" + step + " usw1/" + step + " euw1/" + step }
+
+func TestCourseOfGrowth(t *testing.T) {
 	t.Parallel()
+	grown, anew := inEach("grow/data-bank-0"), inEach("remake/bank")
 	for name, test := range map[string]struct {
-		size, want string
-		told       bool
+		change func(*store)
+		want   string
 	}{
-		"enlarged":               {"20Gi", "us: use1*4; west: usw1*3; eu: euw1*3", true},
-		"as the template has it": {"10240Mi", "us: use1*4; west: usw1*3; eu: euw1*3", false},
-		"nothing is added":       {"20Gi", three, false},
+		"the same size in other units": {func(s *store) { s.want.Size = "10240Mi" }, ""},
+		"larger":                       {func(s *store) { s.want.Size = "20Gi" }, grown + " " + anew},
+		"one has grown": {
+			func(s *store) { s.want.Size, s.claims["use1"] = "20Gi", has("20Gi", "ssd") },
+			"usw1/grow/data-bank-0 euw1/grow/data-bank-0 " + anew,
+		},
+		"all were enlarged by hand":    {func(s *store) { s.want.Size = "20Gi"; s.everywhere(has("20Gi", "ssd")) }, anew},
+		"by hand, and not in the file": {func(s *store) { s.everywhere(has("20Gi", "ssd")) }, ""},
+		"the drivers rounded up": {
+			func(s *store) { s.want.Size = "12Gi"; s.everywhere(regions.ClaimState{Size: "10Gi", Capacity: "16Gi"}) }, anew,
+		},
+		"less than could not be had": {
+			func(s *store) {
+				s.want.Size, s.claims["use1"] = "20Gi", asks("1Pi", regions.ResizeInfeasible, time.Hour)
+			}, grown + " " + anew,
+		},
+		"a kubelet that has had no time": {
+			func(s *store) {
+				s.want.Size, s.claims["use1"] = "20Gi", asks("20Gi", regions.ResizeOnNode, time.Second)
+			}, grown + " " + anew,
+		},
+		"only a claim is left": {func(s *store) { s.claims["usw1"] = has("5Gi", "ssd") }, "usw1/grow/data-bank-0"},
+		"which may not grow": {
+			func(s *store) {
+				s.claims["use1"], s.offer.Refused = has("5Gi", "ssd"), map[string]string{"data-bank-0": "no"}
+			}, "",
+		},
+		"nor be asked": {func(s *store) { s.claims["use1"], s.offer.Denied = has("5Gi", "ssd"), true }, ""},
+		"with restarts": {
+			func(s *store) { s.want.Size, s.wish = "20Gi", restartToGrow }, grown + " " + inEach("remount/bank-0") + " " + anew,
+		},
+		"with an update": {
+			func(s *store) { s.want.Size, s.image = "20Gi", "B" },
+			grown + " use1/partition/bank-0 use1/rest/bank usw1/partition/bank-0 usw1/rest/bank euw1/partition/bank-0 euw1/rest/bank " + anew,
+		},
+		"with one more replica": {
+			func(s *store) { s.want.Size = "20Gi"; s.wants("us: use1*2; west: usw1*1; eu: euw1*1") }, grown + " " + anew + " use1/scale/bank-1",
+		},
+		"new disks":  {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.NewDisks = true } }, anew},
+		"a rollback": {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.GoesBack = true } }, ""},
+		"replace --all": {
+			func(s *store) { s.moving(); s.claims["usw1"] = has("10Gi", "nvme") },
+			"use1/give-up/bank-0 use1/disk/bank-0 use1/remove/bank-0 euw1/give-up/bank-0 euw1/disk/bank-0 euw1/remove/bank-0",
+		},
+		"replace --all with nothing to move": {func(s *store) { s.all = true }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := installed(t, deployment(t, "cockroachdb", three, promised))
-			w.topology = deployment(t, "cockroachdb", test.want, promised)
-			in := w.input()
-			for i := range in.Observed {
-				for j := range in.Observed[i].State.Claims {
-					in.Observed[i].State.Claims[j].Size = test.size
-				}
-				for _, o := range in.Observed[i].Objects {
-					if o.Ref.Kind == "StatefulSet" {
-						o.Live["spec"].(map[string]any)["volumeClaimTemplates"] = []any{map[string]any{
-							"metadata": map[string]any{"name": "data"},
-							"spec":     map[string]any{"resources": map[string]any{"requests": map[string]any{"storage": "10Gi"}}},
-						}}
-						o.After["spec"].(map[string]any)["volumeClaimTemplates"] = o.Live["spec"].(map[string]any)["volumeClaimTemplates"]
-					}
-				}
-			}
-			p := planner.Build(in)
-			told := slices.ContainsFunc(p.Notes, func(note string) bool {
-				return strings.Contains(note, "10Gi") && strings.Contains(note, "20Gi")
-			})
-			assert.Equal(t, told, test.told, text(p))
+			t.Parallel()
+			s := newStore(t, "cockroachdb")
+			test.change(s)
+			p := s.plan()
+			assert.Equal(t, len(p.Refusals), 0, text(p))
+			assert.Equal(t, course(t, p), test.want, text(p))
 		})
 	}
 }
 
-// TestHookJobs: the Job of a Helm hook runs again if it is rendered differently; any other Job cannot change.
-func TestHookJobs(t *testing.T) {
+func TestRefusedVolumes(t *testing.T) {
 	t.Parallel()
-	job := func(image string, annotations map[string]any) map[string]any {
-		return map[string]any{
-			"apiVersion": "batch/v1", "kind": "Job", "metadata": map[string]any{
-				"name": "start", "namespace": "bank",
-				"annotations": annotations,
-			},
-			"spec": map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{map[string]any{
-				"name":  "start",
-				"image": image,
-			}}}}},
-		}
+	quota := func(resource string) regions.StorageOffer {
+		return regions.StorageOffer{Quotas: []regions.Quota{{Name: "disks", Resource: resource, Hard: 19 << 30, Used: 10 << 30}}}
 	}
 	for name, test := range map[string]struct {
-		annotations map[string]any
-		refused     bool
+		change func(*store)
+		code   string
 	}{
-		"a hook": {map[string]any{"helm.sh/hook": "post-install"}, false},
-		"that says when": {
-			map[string]any{"helm.sh/hook": "post-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"}, false,
-		},
-		"that stays":          {map[string]any{"helm.sh/hook": "post-install", "helm.sh/hook-delete-policy": "hook-succeeded"}, true},
-		"a Job of one's own":  {map[string]any{}, true},
-		"without annotations": {nil, true},
+		"smaller":               {func(s *store) { s.want.Size = "5Gi" }, "other-disks"},
+		"smaller than by hand":  {func(s *store) { s.claims["euw1"] = has("30Gi", "ssd") }, "other-disks"},
+		"another class":         {func(s *store) { s.want.Class = "nvme" }, "other-disks"},
+		"the class forbids it":  {func(s *store) { s.offer.Refused = map[string]string{"data-bank-0": "no"} }, "cannot-grow"},
+		"no answer":             {func(s *store) { s.offer.Problem = "timeout" }, "cannot-grow"},
+		"a quota":               {func(s *store) { s.offer = quota("requests.storage") }, "cannot-grow"},
+		"a quota of the class":  {func(s *store) { s.offer = quota("ssd.storageclass.storage.k8s.io/requests.storage") }, "cannot-grow"},
+		"one of another class":  {func(s *store) { s.offer = quota("hdd.storageclass.storage.k8s.io/requests.storage") }, ""},
+		"infeasible":            {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeInfeasible, 0) }, "cannot-grow"},
+		"in use":                {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeInUse, 0) }, "volume-in-use"},
+		"not while mounted":     {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeOnNode, time.Hour) }, "volume-in-use"},
+		"unless it may restart": {func(s *store) { s.claims["use1"], s.wish = asks("20Gi", regions.ResizeInUse, 0), restartToGrow }, ""},
+		"no such class": {func(s *store) {
+			s.want.Class, s.offer.Classes, s.wish = "nvme", []string{"ssd"}, func(in *planner.Input) { in.NewDisks = true }
+		}, "no-such-class"},
+		"replace before the StatefulSets": {func(s *store) { s.all = true }, "former-volumes"},
+		"replace beyond a quota":          {func(s *store) { s.moving(); s.offer = quota("requests.storage") }, "no-room"},
+		"replace while two are down": {func(s *store) {
+			s.wants(three)
+			s.put("use1/bank", "replicas=3 partition=3 pods=A,A~,A~")
+			s.put("usw1/bank", "replicas=3 partition=3 pods=A,A,A")
+			s.put("euw1/bank", "replicas=3 partition=3 pods=A,A,A")
+			s.moving()
+		}, "replicas-down"},
+		"replace with too much data": {func(s *store) {
+			s.moving()
+			s.wish = func(in *planner.Input) {
+				in.Room.Disks = []planner.Disk{{Host: planner.Host(s.topology, named(s, "euw1/bank-0")), Used: 21 << 30}}
+			}
+		}, "no-room"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := installed(t, deployment(t, "cockroachdb", three, promised))
-			in := w.input()
-			before, after := job("db:v1", test.annotations), job("db:v2", test.annotations)
-			in.Desired["use1"] = append(in.Desired["use1"], after)
-			for i := range in.Observed {
-				if in.Observed[i].Cluster == "use1" {
-					in.Observed[i].Objects = append(in.Observed[i].Objects, regions.ObjectState{
-						Ref: planner.RefOf(after), Live: before, After: after,
-						Rejected: `Job.batch "start" is invalid: spec.template: Invalid value: {"spec":{}}: field is immutable`,
-					})
-				}
+			t.Parallel()
+			s := newStore(t, "cockroachdb")
+			s.want.Size = "20Gi"
+			test.change(s)
+			if s.all && s.live.Class == "nvme" {
+				s.live.Size = s.want.Size
 			}
-			p := planner.Build(in)
-			assert.Equal(t, slices.Contains(refused(p), "rejected"), test.refused, text(p))
-			recreated := slices.ContainsFunc(p.Steps, func(s planner.Step) bool {
-				return slices.Contains(s.Payload.Anew, planner.RefOf(after))
-			})
-			assert.Equal(t, recreated, !test.refused, text(p))
+			p := s.plan()
+			assert.Equal(t, strings.Join(slices.Compact(refused(p)), " "), test.code, text(p))
 		})
 	}
+}
+
+// Without a health check every disk could be emptied while all replicas are ready.
+func TestAllAreReplacedOnlyWithAGate(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "generic")
+	s.moving()
+	assert.DeepEqual(t, refused(s.plan()), []string{"no-gate"})
+}
+
+// A field that somebody else has set would be lost with the StatefulSet, and its replicas would restart without it.
+func TestFieldsOfOthersKeepAStatefulSet(t *testing.T) {
+	t.Parallel()
+	for field, want := range map[string]int{"priorityClassName": 3, "dnsPolicy": 0} {
+		s := newStore(t, "cockroachdb")
+		s.want.Size, s.set = "20Gi", func(set *regions.StatefulSetState) {
+			set.TemplateWriters = []regions.FieldConflict{{Manager: "kubectl-edit", Field: ".spec.template.spec." + field}}
+		}
+		in := s.in()
+		for _, o := range in.Observed {
+			for _, object := range []map[string]any{o.Objects[len(o.Objects)-1].Live, o.Objects[len(o.Objects)-1].After} {
+				object["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)[field] = "other"
+			}
+		}
+		assert.Equal(t, strings.Count(strings.Join(refused(planner.Build(in)), " "), "cannot-remake"), want, field)
+	}
+}
+
+// The notes have what people have to write or to pause.
+func TestNotesOnVolumes(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*store){
+		"`size: 20Gi`":                     func(s *store) { s.everywhere(has("20Gi", "ssd")) },
+		"`storage: {size: 30Gi}` for usw1": func(s *store) { s.claims["usw1"] = has("30Gi", "ssd") },
+		"quorate replace --all":            func(s *store) { s.claims["usw1"] = has("10Gi", "hdd") },
+		"Flux": func(s *store) {
+			s.want.Size, s.set = "20Gi", func(set *regions.StatefulSetState) { set.AppliedBy = "Flux" }
+		},
+	} {
+		s := newStore(t, "cockroachdb")
+		assert.Assert(t, !strings.Contains(strings.Join(s.plan().Notes, "\n"), want))
+		change(s)
+		assert.Assert(t, strings.Contains(strings.Join(s.plan().Notes, "\n"), want), "%s\n%s", want, text(s.plan()))
+	}
+}
+
+// Nothing takes growth back, so a saved plan enlarges nothing where it showed nothing of the kind.
+func TestSavedPlanEnlargesOnlyWhatItShows(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "cockroachdb")
+	s.image = "B"
+	saved := planner.Save(s.plan(), s.in())
+	s.claims["usw1"] = has("5Gi", "ssd")
+	_, moved := planner.Continue(saved, s.in())
+	assert.Equal(t, len(moved), 1)
+	assert.Equal(t, moved[0].Code+" "+moved[0].Cluster, "volume usw1")
 }
