@@ -27,7 +27,8 @@ type operation func(*picture, *draft)
 
 // review returns what comes before the steps of every plan: what would change, and what must not be done.
 func review() []operation {
-	return append([]operation{listClusters, refuseUnsafe}, forStaying(compareObjects, checkVolumes, noteKeptVolumes, noteReadOnly, noteForced)...)
+	staying := forStaying(compareObjects, checkVolumes, noteKeptVolumes, noteReadOnly, noteForced)
+	return append([]operation{listClusters, refuseUnsafe}, staying...)
 }
 
 // installation returns the operations that bring up a database that has no data yet, in the order of their steps.

@@ -59,7 +59,7 @@ func loseDisk(pic *picture, d *draft) {
 
 // poolOf finds the pool of a replica that its StatefulSet asks for.
 func (pic *picture) poolOf(id regions.ReplicaID) (*site, *pool) {
-	if p := pic.poolNamed(id); p != nil && (p.site.away() || id.Ordinal < p.replicas()) {
+	if p := poolNamed(pic, id); p != nil && (p.site.away() || id.Ordinal < p.replicas()) {
 		return p.site, p
 	}
 	return nil, nil

@@ -52,7 +52,7 @@ func (pic *picture) pools() []*pool {
 }
 
 // poolNamed returns the pool of a replica; nil if the topology has none.
-func (pic *picture) poolNamed(id regions.ReplicaID) *pool {
+func poolNamed(pic *picture, id regions.ReplicaID) *pool {
 	pools := pic.pools()
 	if at := slices.IndexFunc(pools, func(p *pool) bool { return p.site.name == id.Cluster && p.name == id.Pool }); at >= 0 {
 		return pools[at]

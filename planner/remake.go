@@ -35,7 +35,7 @@ func remake(pic *picture, d *draft) {
 func refuseRemake(pic *picture, d *draft, p *pool) {
 	s := p.site
 	set := FindSet(s.state, p.name)
-	remounts := slices.ContainsFunc(toRemount(pic), func(id regions.ReplicaID) bool { return pic.poolNamed(id) == p })
+	remounts := slices.ContainsFunc(toRemount(pic), func(id regions.ReplicaID) bool { return poolNamed(pic, id) == p })
 	if set == nil || !p.otherVolumes() && !remounts {
 		return
 	}

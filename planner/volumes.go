@@ -104,8 +104,8 @@ func noteVolumes(pic *picture, d *draft) {
 		switch left := s.misfits(); {
 		case len(left) == 0:
 		case pic.NewDisks:
-			d.note(fmt.Sprintf("%s: %s not as the topology says: afterwards `quorate replace --all` gives one replica after the other a new "+
-				"disk", s.name, claimsAre(left)))
+			d.note(fmt.Sprintf("%s: %s not as the topology says: afterwards `quorate replace --all` gives one replica after the "+
+				"other a new disk", s.name, claimsAre(left)))
 		case s.otherVolumes():
 			noteDenied(pic, d, s)
 		default:

@@ -140,10 +140,12 @@ func TestCourseOfGrowth(t *testing.T) {
 		},
 		"with an update": {
 			func(s *store) { s.want.Size, s.image = "20Gi", "B" },
-			grown + " use1/partition/bank-0 use1/rest/bank usw1/partition/bank-0 usw1/rest/bank euw1/partition/bank-0 euw1/rest/bank " + anew,
+			grown + " use1/partition/bank-0 use1/rest/bank usw1/partition/bank-0 usw1/rest/bank " +
+				"euw1/partition/bank-0 euw1/rest/bank " + anew,
 		},
 		"with one more replica": {
-			func(s *store) { s.want.Size = "20Gi"; s.wants("us: use1*2; west: usw1*1; eu: euw1*1") }, grown + " " + anew + " use1/scale/bank-1",
+			func(s *store) { s.want.Size = "20Gi"; s.wants("us: use1*2; west: usw1*1; eu: euw1*1") },
+			grown + " " + anew + " use1/scale/bank-1",
 		},
 		"new disks":  {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.NewDisks = true } }, anew},
 		"a rollback": {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.GoesBack = true } }, ""},
@@ -213,7 +215,7 @@ func TestRefusedVolumes(t *testing.T) {
 				s.live.Size = s.want.Size
 			}
 			p := s.plan()
-			assert.Equal(t, strings.Join(slices.Compact(refused(p)), " "), test.code, text(p))
+			assert.Equal(t, strings.Join(refused(p), " "), test.code, text(p))
 		})
 	}
 }
@@ -229,7 +231,7 @@ func TestAllAreReplacedOnlyWithAGate(t *testing.T) {
 // A field that somebody else has set would be lost with the StatefulSet, and its replicas would restart without it.
 func TestFieldsOfOthersKeepAStatefulSet(t *testing.T) {
 	t.Parallel()
-	for field, want := range map[string]int{"priorityClassName": 3, "dnsPolicy": 0} {
+	for field, want := range map[string]string{"priorityClassName": "cannot-remake", "dnsPolicy": ""} {
 		s := newStore(t, "cockroachdb")
 		s.want.Size, s.set = "20Gi", func(set *regions.StatefulSetState) {
 			set.TemplateWriters = []regions.FieldConflict{{Manager: "kubectl-edit", Field: ".spec.template.spec." + field}}
@@ -240,7 +242,7 @@ func TestFieldsOfOthersKeepAStatefulSet(t *testing.T) {
 				object["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)[field] = "other"
 			}
 		}
-		assert.Equal(t, strings.Count(strings.Join(refused(planner.Build(in)), " "), "cannot-remake"), want, field)
+		assert.Equal(t, strings.Join(refused(planner.Build(in)), " "), want, field)
 	}
 }
 

@@ -37,7 +37,8 @@ func typedPages() []typedPage {
 		{name: "something-is-wrong"},
 		{name: "database-upgrades"},
 		{name: "members"},
-		{name: "restarting", lasting: true}, // larger volumes
+		{name: "restarting"},
+		{name: "disks", lasting: true},
 		{name: "certificates"},
 		{name: "rehearsing"},
 		{name: "silent-regions"},

@@ -15,8 +15,8 @@ spec.container:
   {to: db, later: free, with: {spec.profile: generic, spec.base: ./base, spec.podSecurity: null, spec.resources: null, spec.storage: null}}
 spec.image: {to: "cockroachdb/cockroach:v25.4.1", later: restarts}
 spec.namespace: {to: databases, later: never}
-spec.storage.size: {to: 200Gi, later: never}
-spec.storage.className: {to: premium-ssd, later: never}
+spec.storage.size: {to: 200Gi, later: free, but: but a smaller one takes new disks}
+spec.storage.className: {to: premium-ssd, later: never, but: but replicas can move to new disks}
 spec.resources.requests: {to: {cpu: "8", memory: 16Gi}, later: restarts}
 spec.resources.limits: {to: {memory: 32Gi}, later: restarts}
 spec.components: {to: [./components/metrics], later: restarts, but: if it changes a pod template}
@@ -63,7 +63,7 @@ spec.regions[].clusters[].dnsServers: {to: [10.96.0.54], later: never}
 spec.regions[].clusters[].podCIDRs: {to: [10.1.0.0/16, 10.9.0.0/16], later: free}
 spec.regions[].clusters[].apiServer: {to: "https://10.0.1.10:6443", later: free}
 spec.regions[].clusters[].image: {to: "registry.example.com/cockroach:v25.4.0", later: restarts}
-spec.regions[].clusters[].storage: {to: {size: 200Gi}, later: never}
+spec.regions[].clusters[].storage: {to: {size: 200Gi}, later: free, but: but a smaller size or another class takes new disks}
 spec.regions[].clusters[].resources: {to: {requests: {cpu: "8"}}, later: restarts}
 spec.regions[].clusters[].components: {to: [./components/metrics], later: restarts, but: if it changes a pod template}
 spec.regions[].clusters[].patches: {to: [{path: ./patches/priority.yaml}], later: restarts, but: if it changes a pod template}
