@@ -2,6 +2,7 @@ package kustomize
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -17,6 +18,15 @@ type Gate struct {
 
 // IntervalDuration returns Interval, which is valid in a profile from LoadProfile.
 func (g Gate) IntervalDuration() time.Duration { return mustDuration(g.Interval) }
+
+// WhileFull returns the gate that also opens for a database that takes no writes for lack of space, and has no other trouble.
+func (g Gate) WhileFull() Gate {
+	g.Tables = slices.Clone(g.Tables)
+	for i := range g.Tables {
+		g.Tables[i].MayBeFull = g.Tables[i].WhileFull != nil
+	}
+	return g
+}
 
 func (g Gate) check(place string, port int) []error {
 	errs := checkDuration(place+".interval", g.Interval)

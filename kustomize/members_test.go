@@ -19,6 +19,21 @@ func etcd(t testing.TB) kustomize.Profile {
 	return p
 }
 
+// The quota is written in bytes, once. Without the setting it is what it always was.
+func TestEtcdDataQuota(t *testing.T) {
+	const flag = "--quota-backend-bytes="
+	for value, want := range map[string]string{"": "2147483648", "2Gi": "2147483648", "1.5Gi": "1610612736", "5G": "5000000000"} {
+		top := topology(t, "members")
+		top.Spec.DataQuota = value
+		set := object(t, built(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
+		command := texts(first(at(set, "spec", "template", "spec", "containers"), "command"))
+		if got := slices.DeleteFunc(command, func(arg string) bool { return !strings.HasPrefix(arg, flag) }); !slices.Equal(got,
+			[]string{flag + want}) {
+			t.Errorf("dataQuota %q gives %q", value, got)
+		}
+	}
+}
+
 // Members compare their data if the topology asks for it. Without that setting the pod template stays the same.
 func TestEtcdDataChecks(t *testing.T) {
 	const checks = "--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true"

@@ -84,9 +84,8 @@ type Hooks struct {
 	NoQuorum *Hook `yaml:"noQuorum"`
 	// Stores says how full the disks are, if the database replaces missing copies of its data.
 	Stores *Stores `yaml:"stores"`
-	// Space says how large the data of each member is, if the database has a limit of its own. It only reads, so it is not part of the
-	// definition that a saved plan was made with.
-	Space *Space `yaml:"space" json:"-"`
+	// Space says how large the data of each member is, if the database has a limit of its own.
+	Space *Space `yaml:"space" json:",omitempty"`
 	// Connects opens a connection to {port} of the host {target}, and says whether that worked.
 	Connects *Hook `yaml:"connects"`
 	// Audit writes data and reads it back, for drills that are allowed to write.

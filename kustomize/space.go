@@ -20,7 +20,10 @@ type Space struct {
 	Alarm  string `yaml:"alarm"`
 	// Revision is the column with the number that stands for {revision} in WayOut.
 	Revision string `yaml:"revision"`
-	WayOut   WayOut `yaml:"wayOut"`
+	// Disarm has the database take writes again. It prints a line for each alarm that it ends, those that do not match Alarm too.
+	Disarm Hook `yaml:"disarm"`
+	// WayOut is for people, so it is not part of the definition that a saved plan was made with.
+	WayOut WayOut `yaml:"wayOut" json:"-"`
 }
 
 // WayOut is what people do about a database that is full. All commands are arguments of the profile's Client.
@@ -38,7 +41,7 @@ type WayOut struct {
 }
 
 func (s Space) check(place string, port int) []error {
-	errs := s.Show.check(place+".show", port)
+	errs := append(s.Show.check(place+".show", port), s.Disarm.check(place+".disarm", port)...)
 	if _, err := regexp.Compile(s.Alarm); err != nil {
 		errs = append(errs, fmt.Errorf("%s.alarm: %w", place, err))
 	}

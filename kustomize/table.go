@@ -2,6 +2,7 @@ package kustomize
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 )
@@ -49,6 +50,34 @@ type Table struct {
 	Words map[string]string `yaml:"words"`
 	// Because is the column that may say why a rule is broken in the same row.
 	Because string `yaml:"because"`
+	// WhileFull says how the table shows that the database takes no writes for lack of space; nil: it does not.
+	WhileFull *WhileFull `yaml:"whileFull" json:",omitempty"`
+	// MayBeFull: that alone breaks no rule (Gate.WhileFull).
+	MayBeFull bool `yaml:"-" json:"-"`
+}
+
+// WhileFull is how a table looks while the database is full, and has no other trouble.
+type WhileFull struct {
+	// Column matches the regular expression Says. If it is a list, every entry does.
+	Column string `yaml:"column"`
+	Says   string `yaml:"says"`
+	// Excuses is the column of True or Empty whose rule is broken because of that.
+	Excuses string `yaml:"excuses"`
+	// ExitCode is the one with which the command ends then.
+	ExitCode int `yaml:"exitCode"`
+}
+
+func (w *WhileFull) check(place string, t Table) []error {
+	if w == nil {
+		return nil
+	}
+	if _, err := regexp.Compile(w.Says); err != nil {
+		return []error{fmt.Errorf("%s.says: %w", place, err)}
+	}
+	if w.Column == "" || w.Says == "" || !slices.Contains(slices.Concat(t.True, t.Empty), w.Excuses) {
+		return []error{fmt.Errorf("%s: column and says are needed, and excuses names a column of mustBeTrue or mustBeEmpty", place)}
+	}
+	return nil
 }
 
 // Command returns the argument vector that asks one replica about all members.
@@ -72,6 +101,7 @@ func (t Table) Columns() []string {
 func (t Table) check(place string, port int) []error {
 	errs := checkCommand(place, t.Argv, t.Timeout, port)
 	errs = append(errs, checkPlaceholders(place+".keyValue", t.KeyValue, port)...)
+	errs = append(errs, t.WhileFull.check(place+".whileFull", t)...)
 	if t.Format != FormatCSV && t.Format != FormatJSON {
 		errs = append(errs, fmt.Errorf("%s.format: %q is neither %q nor %q", place, t.Format, FormatCSV, FormatJSON))
 	}

@@ -3,13 +3,9 @@ package kustomize
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/regions"
 )
@@ -29,6 +25,7 @@ type values struct {
 	ZoneSource   string   // spec.locality.zone
 	PerZone      bool     // every zone has a StatefulSet of its own
 	DataChecks   bool     // the replicas compare their data
+	DataQuota    string   // spec.dataQuota in bytes; empty: it is not written
 	Secure       bool     // the replicas and their clients recognise one another by certificates
 	Optional     bool     // they have certificates, but also talk to others without any
 	Scheme       string   // of the URLs by which the replicas are known
@@ -104,6 +101,7 @@ func baseValues(t *regions.Topology, p Profile) values {
 		ZoneSource:   t.Spec.Locality.Zone,
 		PerZone:      t.SetPerZone(),
 		DataChecks:   t.Spec.DataChecks == regions.DataChecksEnabled,
+		DataQuota:    dataQuota(t),
 		Secure:       t.Secure(),
 		Optional:     t.Secure() && !regions.RequiresCertificates(t),
 		Scheme:       scheme(t),
@@ -118,6 +116,13 @@ func baseValues(t *regions.Topology, p Profile) values {
 		Requests:     requests,
 		Limits:       limits,
 	}
+}
+
+func dataQuota(t *regions.Topology) string {
+	if t.Spec.DataQuota == "" {
+		return ""
+	}
+	return fmt.Sprint(regions.Bytes(t.Spec.DataQuota))
 }
 
 // baseHeader returns the comment with which every rendered file begins.
@@ -218,82 +223,4 @@ func requestsAndLimits(r regions.Resources) (requests, limits map[string]string)
 		limits = requests
 	}
 	return requests, limits
-}
-
-// expandTemplates expands every template in directory from of a profile into files under to.
-func expandTemplates(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
-	templates, err := readTemplates(manifests, from)
-	if err != nil {
-		return err
-	}
-	return templates.expand(files, to, v)
-}
-
-// templates are the templates of one directory, in the order of their names.
-type templates []manifest
-
-func readTemplates(manifests fs.FS, from string) (templates, error) {
-	entries, err := fs.ReadDir(manifests, from)
-	if err != nil {
-		return nil, fmt.Errorf("list the profile's templates: %w", err)
-	}
-	var out templates
-	for _, e := range entries {
-		tmpl, err := readTemplate(manifests, path.Join(from, e.Name()))
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, tmpl)
-	}
-	return out, nil
-}
-
-func readTemplate(manifests fs.FS, from string) (manifest, error) {
-	source, err := fs.ReadFile(manifests, from)
-	if err != nil {
-		return manifest{}, fmt.Errorf("read the profile's template: %w", err)
-	}
-	tmpl, err := parseTemplate(path.Base(from), string(source))
-	if err != nil {
-		return manifest{}, fmt.Errorf("parse the profile's template: %w", err)
-	}
-	return tmpl, nil
-}
-
-// expand writes the file of each template under to.
-func (ts templates) expand(files map[string][]byte, to string, v any) error {
-	for _, tmpl := range ts {
-		out, err := tmpl.expand(v)
-		if err != nil {
-			return fmt.Errorf("expand the profile's template: %w", err)
-		}
-		files[path.Join(to, tmpl.name)] = out
-	}
-	return nil
-}
-
-// expandTemplate expands one template into a file.
-func expandTemplate(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
-	tmpl, err := readTemplate(manifests, from)
-	if err != nil {
-		return err
-	}
-	out, err := tmpl.expand(v)
-	if err != nil {
-		return fmt.Errorf("expand the profile's template: %w", err)
-	}
-	files[to] = out
-	return nil
-}
-
-// scalar writes a string as a YAML scalar. It is quoted if YAML 1.1 or 1.2 would read it as a number, a boolean or null.
-func scalar(s string) (string, error) {
-	if strings.ContainsAny(s, "\r\n") {
-		return "", fmt.Errorf("%q spans lines and cannot be rendered", s)
-	}
-	out, err := yaml.Marshal(s)
-	if err != nil {
-		return "", fmt.Errorf("write %q as YAML: %w", s, err)
-	}
-	return strings.TrimSuffix(string(out), "\n"), nil
 }

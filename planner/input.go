@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -60,6 +61,8 @@ type Input struct {
 	RestartToGrow bool
 	// DataVersion is the version of the database's data, such as 26.2, if the database was asked for it (DowngradeAsks).
 	DataVersion string
+	// Space is how large the data of the members is, as most clusters say, if the database was asked for it (SpaceAsks).
+	Space []answers.Space
 	// Backup is what is known about the latest backup, if rollout.requireBackup asks for one.
 	Backup Backup
 	// Former has the pod templates of the recorded topology. They are needed if pods run without a StatefulSet and nothing else

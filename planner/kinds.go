@@ -57,6 +57,7 @@ const (
 	HookEvacuated    = "evacuated" // records that the replicas of a region stay away
 	HookRestored     = "restored"  // records that they may come back
 	HookRebuilt      = "rebuilt"   // records that a cluster was rebuilt
+	HookDisarm       = "disarm"    // has a database that was full take writes again
 	// HookRestart records which pods are to be restarted, and HookRestarted that all of them are.
 	HookRestart   = "restart"
 	HookRestarted = "restarted"
@@ -115,6 +116,7 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookEvacuated, Undo: undoEvacuate, News: regions.ChangeEvacuated},
 	{Kind: KindHook, Hook: HookRestored, BringsBack: true, Undo: undoRestore, News: regions.ChangeRestored},
 	{Kind: KindHook, Hook: HookRebuilt, News: regions.ChangeRebuilt},
+	{Kind: KindHook, Hook: HookDisarm, News: regions.ChangeDisarmed},
 	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
 	{
 		Kind: KindHook, Hook: HookRestarted, AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeRestarted,

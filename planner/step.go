@@ -84,6 +84,8 @@ type Payload struct {
 	Leavers []string `json:"leavers,omitempty"`
 	// LeaveClaims: disks that are given up keep the names of their claims (shrink).
 	LeaveClaims bool `json:"leaveClaims,omitempty"`
+	// MayBeFull: the step does not wait for a database whose only trouble is that it takes no writes for lack of space.
+	MayBeFull bool `json:"mayBeFull,omitempty"`
 	// Claim is the volume claim that is enlarged, and Size what it asks for afterwards (grow).
 	Claim string `json:"claim,omitempty"`
 	Size  string `json:"size,omitempty"`

@@ -83,15 +83,19 @@ func (p *pool) runs(ordinal int) map[string]any {
 // DatabaseImage returns the image of the database's container in a pod template. That is the container that the topology or the
 // profile names, or the first one if there is none of that name, as in regions.PodState.
 func DatabaseImage(template map[string]any, t *regions.Topology, p kustomize.Profile) string {
-	if image := ImageIn(template, cmp.Or(t.Spec.Container, p.Container)); image != "" {
-		return image
-	}
+	image, _ := databaseContainer(template, t, p)["image"].(string)
+	return image
+}
+
+// databaseContainer returns that container; nil if the template has none.
+func databaseContainer(template map[string]any, t *regions.Topology, p kustomize.Profile) map[string]any {
 	spec, _ := template["spec"].(map[string]any)
 	containers, _ := spec["containers"].([]any)
-	if len(containers) == 0 {
-		return ""
+	var found map[string]any
+	for i, c := range containers {
+		if c, _ := c.(map[string]any); i == 0 || c["name"] == cmp.Or(t.Spec.Container, p.Container) {
+			found = c
+		}
 	}
-	first, _ := containers[0].(map[string]any)
-	image, _ := first["image"].(string)
-	return image
+	return found
 }

@@ -65,6 +65,9 @@ func (c *changed) byTemplate() {
 	for _, u := range upgrades(c.picture) {
 		c.add(regions.VersionChange(u.from, u.to))
 	}
+	for _, q := range quotaChanges(c.picture) {
+		c.add(regions.Change{Kind: regions.ChangeQuota, From: regions.SizeText(q.from), To: regions.SizeText(q.to)})
+	}
 	for _, o := range c.plan.Objects {
 		if !o.Object.Is("StatefulSet") {
 			continue
@@ -101,7 +104,7 @@ func (c *changed) byVolumes() {
 
 func (c *changed) byField(f FieldChange) {
 	switch path := f.Path; {
-	case !strings.HasPrefix(path, "spec.template"), strings.Contains(path, "['quorate.dev/"):
+	case !strings.HasPrefix(path, "spec.template"), strings.Contains(path, "['quorate.dev/"), onlyQuota(c.picture, f):
 	case strings.HasSuffix(path, ".image"):
 		from, _ := f.Before.(string)
 		if to, _ := f.After.(string); from != "" && to == plannedImage(c.picture) && len(upgrades(c.picture)) == 0 {
@@ -124,7 +127,8 @@ func (c *changed) byStep(s Step) {
 		kind = regions.ChangeHeld
 	case kind == regions.ChangeCertificates && (s.Payload.Trust || certificates.Move(s.Payload.Generation) != 0):
 		kind = regions.ChangeAuthority
-	case kind == regions.ChangeRepaired && len(upgrades(c.picture)) > 0, kind == regions.ChangeFinalized && len(c.out) > 0:
+	case kind == regions.ChangeRepaired && len(upgrades(c.picture)) > 0, kind == regions.ChangeFinalized && len(c.out) > 0,
+		kind == regions.ChangeDisarmed && len(quotaChanges(c.picture)) > 0:
 		return // they belong to an update, which is the news
 	}
 	switch kind {

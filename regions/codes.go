@@ -44,6 +44,9 @@ const (
 	codeInvalidStorageClass  = "invalid-storage-class"
 	codeInvalidPriorityClass = "invalid-priority-class"
 	codeInvalidQuantity      = "invalid-quantity"
+	codeQuotaOverVolume      = "quota-over-volume"
+	codeQuotaFillsVolume     = "quota-fills-volume"
+	codeLargeQuota           = "large-quota"
 	codeMissingRequests      = "missing-requests"
 	codeRequestsOverLimits   = "requests-over-limits"
 	codeInvalidComponent     = CodeInvalidComponent

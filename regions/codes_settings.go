@@ -21,6 +21,10 @@ func settingCodes() []CodeDoc {
 		{codeInvalidStorageClass, SeverityError, "storage.className is not a DNS name"},
 		{codeInvalidQuantity, SeverityError, "a value is not a Kubernetes quantity above zero, or its unit cannot be meant, such as " +
 			"512m (half a byte) of memory"},
+		{codeQuotaOverVolume, SeverityError, "dataQuota is larger than the volumes of some cluster"},
+		{codeQuotaFillsVolume, SeverityWarning, "with as much data as dataQuota allows, a volume has no room for the database's other " +
+			"files"},
+		{codeLargeQuota, SeverityWarning, "dataQuota is larger than the database's vendor suggests"},
 		{codeMissingRequests, SeverityWarning, "the database requests no cpu or no memory, so nothing is reserved for it"},
 		{codeRequestsOverLimits, SeverityError, "a request is larger than its limit"},
 		{codeMissingDNSZone, SeverityError, "dns.zone is needed and not written"},

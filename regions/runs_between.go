@@ -54,6 +54,9 @@ func between(before, after *Topology) []Change {
 	if a, b := before.Spec.Storage.Size, after.Spec.Storage.Size; a != b {
 		out = append(out, Change{Kind: ChangeStorage, From: a, To: b})
 	}
+	if a, b := dataQuotaOf(before), dataQuotaOf(after); Bytes(a) != Bytes(b) {
+		out = append(out, Change{Kind: ChangeQuota, From: a, To: b})
+	}
 	return out
 }
 

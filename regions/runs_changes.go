@@ -26,6 +26,8 @@ const (
 	ChangeReplicas     ChangeKind = "replicas"     // their number
 	ChangeResources    ChangeKind = "resources"    // of the database's container
 	ChangeStorage      ChangeKind = "storage"      // the size of the volumes
+	ChangeQuota        ChangeKind = "quota"        // of the database's data
+	ChangeDisarmed     ChangeKind = "disarmed"     // nothing but the alarm of a database that was full
 	ChangePods         ChangeKind = "pods"         // anything else in their template
 	ChangeSettings     ChangeKind = "settings"     // anything else in the topology
 	ChangeObjects      ChangeKind = "objects"      // other than StatefulSets
@@ -56,6 +58,8 @@ func changeWords() map[ChangeKind][2]string {
 		ChangeReplicas:     {"{where} {from} → {to} replicas", "{where} {to} replicas"},
 		ChangeResources:    {"resources"},
 		ChangeStorage:      {"storage {from} → {to}", "storage"},
+		ChangeQuota:        {"data quota {from} → {to}", "data quota"},
+		ChangeDisarmed:     {"alarm disarmed"},
 		ChangePods:         {"settings of the pods"},
 		ChangeSettings:     {"other settings"},
 		ChangeObjects:      {"{to}", "other objects"},

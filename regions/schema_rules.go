@@ -71,6 +71,7 @@ func workloadRules() map[string]func(*schema) {
 		"spec.image":                example(exampleImage()),
 		"spec.base":                 example("./base"),
 		"spec.storage.size":         quantity,
+		"spec.dataQuota":            quantity,
 		"spec.storage.className":    func(s *schema) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
 		"spec.resources.requests.*": quantity,
 		"spec.resources.limits.*":   quantity,

@@ -53,6 +53,9 @@ type Spec struct {
 	// DataChecks makes the replicas compare their data with one another, for profiles that can; default: disabled. A change
 	// restarts every replica, one after the other.
 	DataChecks string `yaml:"dataChecks,omitempty" json:"dataChecks,omitempty"`
+	// DataQuota is the size of a replica's data at which the database stops taking writes, a Kubernetes quantity, for profiles whose
+	// database has such a limit; default: the database's own. A change restarts every replica, one after the other.
+	DataQuota string `yaml:"dataQuota,omitempty" json:"dataQuota,omitempty"`
 	// Membership says whether members can be added, removed and replaced (dynamic), for profiles whose replicas start with a list of
 	// all members; default: static. A change restarts every replica, one after the other.
 	Membership string `yaml:"membership,omitempty" json:"membership,omitempty"`

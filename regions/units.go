@@ -29,7 +29,7 @@ func WrongUnit(name, value string) (problem, hint string) {
 			return fmt.Sprintf("cpu %s asks for %d whole processors", value, q.Value()),
 				"write " + strings.TrimRight(value, "kMGT") + "m, where m means thousandths"
 		}
-	case "memory", "storage", "ephemeral-storage":
+	case "memory", "storage", "ephemeral-storage", "dataQuota":
 		number := strings.TrimRight(value, "numkKi")
 		switch {
 		case q.CmpInt64(1) < 0:

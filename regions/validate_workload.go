@@ -29,6 +29,7 @@ func (c workloadCheck) check() {
 	}
 	c.resources()
 	c.units()
+	c.dataQuota()
 }
 
 func (c workloadCheck) storage() {

@@ -106,7 +106,7 @@ func judgeOutput(t kustomize.Table, o Output, c crew) verdict {
 	}
 	lacks := read.lacks(t, c)
 	problems := judgeTable(t, *read, c, lacks)
-	if o.ExitCode != 0 && !lacks { // clients fail if one member does not answer
+	if o.ExitCode != 0 && !lacks && !read.endsFull(t, o.ExitCode) { // clients fail if one member does not answer
 		problems = append(problems, ended(t, o))
 	}
 	return verdict{problems, read.everywhere(t)}
@@ -157,12 +157,12 @@ func alive(t kustomize.Table, r row) bool {
 func (m member) broken(t kustomize.Table) []string {
 	var out []string
 	for _, column := range t.True {
-		if !m.row.isTrue(column) {
+		if !m.row.isTrue(column) && !m.row.excused(t, column) {
 			out = append(out, m.sentence(t, column))
 		}
 	}
 	for _, column := range t.Empty {
-		if !m.row.isEmpty(column) {
+		if !m.row.isEmpty(column) && !m.row.excused(t, column) {
 			out = append(out, m.sentence(t, column))
 		}
 	}

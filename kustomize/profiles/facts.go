@@ -51,6 +51,20 @@ type Topology struct {
 	OwnBase bool `yaml:"ownBase"`
 	// DataChecks: the manifests can make the replicas compare their data.
 	DataChecks bool `yaml:"dataChecks"`
+	// DataQuota is zero unless the database limits the size of its data, and the manifests can set that limit.
+	DataQuota DataQuota `yaml:"dataQuota" json:",omitzero"`
+}
+
+// DataQuota is what is known of the size at which a database stops taking writes. Sizes are Kubernetes quantities.
+type DataQuota struct {
+	// Flag sets it, with a number of bytes after an equals sign.
+	Flag string `yaml:"flag"`
+	// Default is the database's own limit, and Suggested the highest one that its vendor suggests.
+	Default   string `yaml:"default"`
+	Suggested string `yaml:"suggested"`
+	// At times a volume holds that many Copies of the data, and Beside them other files of that size.
+	Copies int64  `yaml:"copies"`
+	Beside string `yaml:"beside"`
 }
 
 // Certificates are the files by which the replicas of a database and its clients recognise one another. They are all in one directory.

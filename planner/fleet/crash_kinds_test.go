@@ -110,7 +110,7 @@ func moreKinds() []kind {
 // otherKinds are commands that bring nothing new to the replicas: certificates, regions that go and come back, drills,
 // and destroying everything.
 func otherKinds() []kind {
-	out := append(drillKinds(), discardKinds()...)
+	out := append(append(drillKinds(), discardKinds()...), quotaKinds()...)
 	secure, plain := map[string]wanted{"": secured(inFives(imageOne))}, map[string]wanted{"": inFives(imageOne)}
 	if thorough() {
 		secure["-static"], plain["-static"] = secured(wantEtcd(etcdOne)), inFive(etcdOne)

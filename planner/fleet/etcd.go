@@ -22,6 +22,7 @@ type etcd struct {
 	onSay    func(id regions.ReplicaID, leads bool) // what happens after a member said whether it leads
 	other    string                                 // the cluster ID of another database, to which one region belongs
 	sought   map[regions.ReplicaID]string           // the scheme of the URL at which the others look for a member
+	space    etcdSpace
 }
 
 func newEtcd(of generic) played {

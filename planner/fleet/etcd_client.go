@@ -16,6 +16,8 @@ func (d *etcd) exec(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	switch {
 	case slices.Contains(argv, "--insecure-skip-tls-verify"):
 		return d.connects(id, argv)
+	case slices.Contains(argv, "disarm") && d.understands(id, argv):
+		return etcdLimits{d}.disarm(id)
 	case slices.Contains(argv, "get"):
 		return d.get(id)
 	}
@@ -34,7 +36,7 @@ func (d *etcd) connects(id regions.ReplicaID, argv []string) rollout.ExecResult 
 }
 
 func (d *etcd) changes(argv []string) bool {
-	return slices.Contains(argv, "move-leader") || memberCommand(argv) != nil
+	return slices.Contains(argv, "move-leader") || slices.Contains(argv, "disarm") || memberCommand(argv) != nil
 }
 
 // printVoters prints the voters, which are known once there is a leader.
@@ -136,11 +138,13 @@ func (d *etcd) health() rollout.ExecResult {
 		row := map[string]any{"endpoint": d.url(e.replica, 2379), "health": slices.Contains(up, e.replica), "took": "5ms"}
 		if !slices.Contains(up, e.replica) {
 			row["error"] = "context deadline exceeded"
+		} else if alarms := d.space.alarms; len(alarms) > 0 {
+			row["health"], row["error"] = false, "Active Alarm(s): "+strings.Join(alarms, " ")+" "
 		}
 		rows = append(rows, row)
 	}
 	result := printed(rows)
-	if len(up) < len(all) {
+	if len(up) < len(all) || len(d.space.alarms) > 0 {
 		result.ExitCode, result.Stderr = 1, "{\"level\":\"warn\"}\nError: unhealthy cluster"
 	}
 	return result
@@ -175,10 +179,15 @@ func (d *etcd) statuses(ids []regions.ReplicaID) []any {
 		status := map[string]any{
 			"header": map[string]any{"cluster_id": json.Number(clusterID), "member_id": d.idOf(id)}, "raftTerm": d.term,
 		}
+		status["dbSize"], status["dbSizeInUse"], status["dbSizeQuota"] = d.space.size(), d.space.size(), etcdLimits{d}.quotaOf(id)
+		errors := d.space.listed()
 		if d.leader != (regions.ReplicaID{}) && !d.cut[id] { // zero values are left out
 			status["leader"] = d.idOf(d.leader)
 		} else {
-			status["errors"] = []string{"etcdserver: no leader"}
+			errors = slices.Insert(errors, 0, "etcdserver: no leader")
+		}
+		if len(errors) > 0 {
+			status["errors"] = errors
 		}
 		rows = append(rows, map[string]any{"Endpoint": d.url(id, 2379), "Status": status})
 	}

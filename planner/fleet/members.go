@@ -131,6 +131,25 @@ func (f crew) askRoom(in planner.Input) planner.Room {
 	return room
 }
 
+// askSpace asks one replica of each cluster how large the data of the members is.
+func (f crew) askSpace(in planner.Input) []answers.Space {
+	how := planner.SpaceAsks(in)
+	if how == nil {
+		return nil
+	}
+	var said [][]answers.Space
+	for _, state := range planner.States(in.Observed) {
+		if stdout, err := f.askIn(in, state, how.Show); err == nil {
+			members, err := answers.ReadSpace(*how, stdout)
+			if err != nil {
+				f.violation("the size of the played database cannot be read: %v", err)
+			}
+			said = append(said, members)
+		}
+	}
+	return answers.AgreedSpace(said)
+}
+
 // askIn runs a command that only reads in the first replica of a cluster that serves.
 func (f crew) askIn(in planner.Input, state regions.ClusterState, hook kustomize.Hook) (string, error) {
 	up := slices.IndexFunc(state.Pods, regions.PodState.Up)

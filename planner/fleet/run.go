@@ -63,6 +63,7 @@ func (f *Fleet) Observe(in planner.Input) planner.Input {
 		}
 		in = f.askMoves(withLeavers(f, in))
 		in.Quorum, in.Offers = f.database.askQuorum(in), f.askStorage(in)
+		in.Space = f.askSpace(in)
 	})
 	return in
 }

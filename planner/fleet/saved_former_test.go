@@ -60,6 +60,7 @@ func TestPlansOfTheFormerVersionRun(t *testing.T) {
 	never := []string{
 		"discard",
 		"dns", "approve", "fault", "heal", "stop", "erase", "leave", "restart", "hookevacuated", "hookrestored", "hookrebuilt",
+		"hookdisarm", "grow", "remount", "remake",
 		"hookrestart", "hookrestarted", "hook", "list", "join", "remove", "recall", "shrink", "give-up", "disk",
 		"expel", "withdraw", "forget",
 	}

@@ -124,6 +124,9 @@ func memberList(topology *regions.Topology) []any {
 // podTemplate has what the engine and the planner read of a pod template.
 func podTemplate(topology *regions.Topology) map[string]any {
 	container := map[string]any{"name": "db", "image": topology.Spec.Image, "command": memberList(topology)}
+	if quota := topology.Spec.DataQuota; quota != "" {
+		container["command"] = append(memberList(topology), fmt.Sprint("--quota-backend-bytes=", regions.Bytes(quota)))
+	}
 	if topology.RunsListMembers() {
 		from := map[string]any{"configMapKeyRef": map[string]any{"name": regions.MemberListName(topology.Metadata.Name), "key": "list"}}
 		container["env"] = []any{map[string]any{"name": "ETCD_INITIAL_CLUSTER", "valueFrom": from}}

@@ -86,12 +86,24 @@ func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
 	}
 	_ = group.Wait() // each goroutine fills its own slot
 	said = slices.DeleteFunc(said, func(a answers.Answer) bool { return a.Problem == "" && len(a.Outputs) == 0 })
-	missing = answers.JudgeWithout(*g.Profile.Hooks.Gate, g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
+	missing = answers.JudgeWithout(g.rules(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
 	whole = len(missing) == 0
 	if !whole && (g.step.Payload.Growing || g.step.Traits().Replicas == planner.Adds) {
-		missing = answers.JudgeGrowing(*g.Profile.Hooks.Gate, g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
+		missing = answers.JudgeGrowing(g.rules(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
+	}
+	if space := g.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
+		len(answers.JudgeWithout(g.rules().WhileFull(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))) == 0 {
+		missing = []string{"the database to take writes again: " + planner.FullText(*space)}
 	}
 	return missing, whole
+}
+
+// rules returns the profile's gate, as it applies to the step.
+func (g gate) rules() kustomize.Gate {
+	if g.step.Payload.MayBeFull {
+		return g.Profile.Hooks.Gate.WhileFull()
+	}
+	return *g.Profile.Hooks.Gate
 }
 
 // hosts are the names of all expected replicas.
@@ -135,7 +147,7 @@ func (g gate) absent(v view) []string {
 // wellIn tells whether one replica reports all of them as healthy.
 func (g gate) wellIn(ctx context.Context, v view, id regions.ReplicaID) bool {
 	answer := answers.Answer{Cluster: id.Cluster, Outputs: g.askTables(ctx, id)}
-	return len(answers.JudgeWithout(*g.Profile.Hooks.Gate, g.Profile.SeedPort, []answers.Answer{answer}, g.hosts(v), g.absent(v))) == 0
+	return len(answers.JudgeWithout(g.rules(), g.Profile.SeedPort, []answers.Answer{answer}, g.hosts(v), g.absent(v))) == 0
 }
 
 // askCluster asks the cluster's first replica that is up for every table of the gate;

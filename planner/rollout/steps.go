@@ -40,6 +40,7 @@ func ways() []way {
 		{planner.KindHook, planner.HookEvacuated, func(b stepBase) action { return evacuationStep{b, true} }},
 		{planner.KindHook, planner.HookRestored, func(b stepBase) action { return evacuationStep{b, false} }},
 		{planner.KindHook, planner.HookRebuilt, rebuiltAction},
+		{planner.KindHook, planner.HookDisarm, disarmAction},
 		{planner.KindHook, planner.HookRestart, func(b stepBase) action { return restartsStep{b} }},
 		{planner.KindHook, planner.HookRestarted, func(b stepBase) action { return restartedStep{b} }},
 		{planner.KindFault, "", func(b stepBase) action { return faultStep{b} }},

@@ -110,6 +110,10 @@ func (b *builder) workload(w *page) {
 		w.comment(2, "The replicas compare their data with one another, so that a damaged one is noticed.")
 		w.linef("  dataChecks: %s", regions.DataChecksEnabled)
 	}
+	if quota := regions.FirstDataQuota(c.Profile, c.Size); quota != "" {
+		w.comment(2, "With that much data the database stops taking writes. An update can raise it later.")
+		w.linef("  dataQuota: %s", quota)
+	}
 	if regions.StartsWithList(c.Profile) {
 		w.comment(2, "Members can be added, removed and replaced, and replicas with empty disks never found a second database.")
 		w.linef("  membership: %s", regions.MembershipDynamic)

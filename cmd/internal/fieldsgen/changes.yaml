@@ -36,6 +36,8 @@ spec.tls.issuer:
 spec.tls.alsoTrust: {later: free}
 spec.tls.handOn: {to: enabled, with: {spec.tls.mode: cert-manager, spec.tls.issuer: {name: ca, kind: ClusterIssuer}}, later: free}
 spec.dataChecks: {to: enabled, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
+spec.dataQuota:
+  {to: 4Gi, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts, but: but it is not lowered below the data}
 spec.membership: {to: dynamic, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
 spec.podSecurity: {from: null, to: restricted, later: restarts}
 spec.networkPolicy: {to: {clients: [{namespace: shop}]}, later: free}

@@ -135,6 +135,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	questions{w}.askQuorum(ctx, out)
 	w.askObstacles(ctx, out)
 	questions{w}.askDataVersion(ctx, out)
+	questions{w}.askSpace(ctx, out)
 	questions{w}.askBackup(ctx, out)
 	AskStorage(ctx, w, out)
 	return out, nil

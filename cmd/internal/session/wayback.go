@@ -94,6 +94,7 @@ func WayOut(ctx context.Context, s *Session, w *Clusters, observed []planner.Obs
 	defer back.CloseTunnels()
 	back.Given.ReadOnly = false
 	questions{back}.askDataVersion(ctx, seen)
+	questions{back}.askSpace(ctx, seen)
 	if plan := planner.Build(back.Input(seen)); len(plan.Refusals) > 0 || plan.Empty() {
 		return nil
 	}

@@ -71,6 +71,7 @@ func byChange() map[regions.ChangeKind]condition.Work {
 		regions.ChangeInstalled:    condition.Installing,
 		regions.ChangeVersion:      condition.Updating,
 		regions.ChangeResources:    condition.Updating,
+		regions.ChangeQuota:        condition.Updating,
 		regions.ChangePods:         condition.Updating,
 		regions.ChangeReplicas:     condition.Adding,
 		regions.ChangeCertificates: condition.Renewing,

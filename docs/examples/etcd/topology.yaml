@@ -10,7 +10,7 @@ spec:
   profile: etcd
   image: quorate.test/etcd:v3.6.16        # the sandbox's own; for real, one from your registry
   membership: dynamic                     # members can come and go, and no empty disk founds a second database
-  storage: {size: 10Gi, className: fast-ssd}   # more than etcd's quota of 2 GiB: the log comes on top
+  storage: {size: 10Gi, className: fast-ssd}   # for etcd's dataQuota (2Gi by default) twice, and its log
   resources:
     requests: {cpu: 300m, memory: 256Mi}
     limits: {cpu: 300m, memory: 256Mi}

@@ -15,6 +15,9 @@ seedPort: 2379
 
 topology:
   dataChecks: true
+  # etcd warns of more than 8 GiB as it starts (server/storage/quota.go). A defragmentation writes a second file beside the first, and so
+  # does a snapshot from the leader; the write-ahead log has five files of 64 MB, and some more between two snapshots.
+  dataQuota: {flag: --quota-backend-bytes, default: 2Gi, suggested: 8Gi, copies: 2, beside: 512Mi}
 
 # What the commands below say in place of {arguments} and {scheme}, without certificates and with them. {advertised} is the scheme of the
 # URLs by which members are known.
@@ -166,6 +169,10 @@ hooks:
     errors: Status.errors
     alarm: alarm:NOSPACE
     revision: Status.header.revision
+    # It disarms all alarms, CORRUPT too, and prints a line for each; etcdctl cannot name one (ctlv3/command/alarm_command.go).
+    disarm:
+      argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", alarm, disarm]
+      timeout: 15s
     wayOut:
       alarm: NOSPACE
       field: spec.dataQuota
@@ -230,6 +237,9 @@ hooks:
         mustBeTrue: [health]
         words: {health: is not healthy}
         because: error
+        # Alarms are asked for only after the read has succeeded, and each member that raised one adds a word. Under NOSPACE members
+        # restart, get ready and hand leadership over as ever. Tried with v3.6.16 and v3.7.3.
+        whileFull: {column: error, says: '^Active Alarm\(s\):( NOSPACE)+ ?$', excuses: health, exitCode: 1}
       # Members by name. One that was added and has not started has none, and neither
       # isLearner nor any other field that is false is written.
       - name: members
@@ -254,6 +264,7 @@ hooks:
         exact: true
         mustBeEmpty: [Status.errors, Status.isLearner]
         mustAgree: [Status.leader, Status.raftTerm, Status.header.cluster_id]
+        whileFull: {column: Status.errors, says: '^memberID:\d+ +alarm:NOSPACE ?$', excuses: Status.errors}
         words:
           Status.errors: reports errors
           Status.isLearner: does not vote yet

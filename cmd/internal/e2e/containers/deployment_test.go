@@ -37,6 +37,7 @@ type settings struct {
 	PodDNS        string // how pods get to the name server
 	CPU           string // changing it changes the pods' template
 	Class         string // of the volumes
+	DataQuota     string // empty: none is written
 	PodSecurity   string // empty: pods run as the user of their image
 	Secure        bool   // quorate issues certificates, and everybody uses them
 	Optional      bool   // members have certificates, and nobody needs one
@@ -67,6 +68,9 @@ spec:
   membership: dynamic
 {{- end}}
   storage: {size: 1Gi, className: {{.Class}}}
+{{- with .DataQuota}}
+  dataQuota: {{.}}
+{{- end}}
 {{- with .PodSecurity}}
   podSecurity: {{.}}
 {{- end}}

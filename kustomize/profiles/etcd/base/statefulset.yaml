@@ -147,9 +147,15 @@ spec:
             # the quota is used up, and then nothing can be written.
             - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
+{{- if .DataQuota}}
+            # spec.dataQuota in bytes: the volume must be larger, since the write-ahead log
+            # and snapshots come on top.
+            - {{scalar (print "--quota-backend-bytes=" .DataQuota)}}
+{{- else}}
             # 2 GiB, etcd's own default, written out: the volume must be larger, since the
             # write-ahead log and snapshots come on top.
             - --quota-backend-bytes=2147483648
+{{- end}}
 {{- if .DataChecks}}
             # A member compares its data with the others' before it serves, and ends if it differs; the leader compares
             # all after each compaction, and raises alarm CORRUPT (etcd.io, "Data Corruption").

@@ -1,0 +1,100 @@
+package containers
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+)
+
+// TestQuotaFullOfLiveData: an etcd whose quota is so full of live data that no maintenance helps writes again by what `quorate status`
+// says, and has all that it acknowledged.
+func TestQuotaFullOfLiveData(t *testing.T) {
+	t.Parallel()
+	d := newDeployment(t, "full", 4)
+	d.write(func(s *settings) { s.DataQuota = "1Mi" })
+	d.apply()
+	keys := d.fillsWithLiveData()
+	d.expectEmpty() // nothing is disarmed without room
+
+	full := d.fullness()
+	if full.Alarm != "NOSPACE" || full.Way.Needs == "defragmentation" || full.Way.Field != "spec.dataQuota" {
+		t.Fatalf("the status says %+v", full)
+	}
+	d.write(func(s *settings) { s.DataQuota = "16Mi" })
+	d.apply()
+
+	if !d.puts(keys) {
+		t.Error("it still takes no writes")
+	}
+	if after := d.fullness(); after.Alarm != "" || after.Way.Field != "" {
+		t.Errorf("afterwards the status says %+v", after)
+	}
+	for _, cluster := range clusterNames {
+		got := d.etcdctl(cluster, "get", "--prefix", "live/", "--consistency=s").Stdout
+		for n := range keys {
+			if !strings.Contains(got, liveKey(n)+"\n"+liveValue(n)+"\n") {
+				t.Errorf("%s has lost %s", cluster, liveKey(n))
+			}
+		}
+	}
+	d.expectEmpty()
+}
+
+func liveKey(n int) string { return fmt.Sprintf("live/%03d", n) }
+
+// liveValue is less than a tenth of the quota: a member that refuses it has no room.
+func liveValue(n int) string { return strings.Repeat(fmt.Sprintf("%03d,", n), 20_000) }
+
+// puts writes a key of its own, and tells whether there was space for it.
+func (d *deployment) puts(n int) bool {
+	d.t.Helper()
+	r := d.etcdctl("eu1", "put", liveKey(n), liveValue(n))
+	if r.Code != 0 && !strings.Contains(r.Stderr, "database space exceeded") {
+		d.t.Fatalf("put %s: %s", liveKey(n), r.Stderr)
+	}
+	return r.Code == 0
+}
+
+// fillsWithLiveData writes until the first write after a compaction, a defragmentation of all members and the disarming of the alarm is
+// refused. It returns how many keys were acknowledged.
+func (d *deployment) fillsWithLiveData() (keys int) {
+	d.t.Helper()
+	for maintained := -1; keys < 100; {
+		switch {
+		case d.puts(keys):
+			keys++
+		case keys == maintained:
+			return keys
+		default:
+			maintained = keys
+			_, revision, _ := strings.Cut(d.etcdctl("eu1", "endpoint", "status", "--write-out=json").Stdout, `"revision":`)
+			revision, _, _ = strings.Cut(revision, ",")
+			for _, words := range [][]string{{"compact", "--physical", revision}, {"defrag", "--cluster"}, {"alarm", "disarm"}} {
+				if r := d.etcdctl("eu1", words...); r.Code != 0 {
+					d.t.Fatalf("%v: %s", words, r.Stderr)
+				}
+			}
+		}
+	}
+	d.t.Fatal("the quota is not in force")
+	return keys
+}
+
+// fullness is what the status says of the quota.
+type fullness struct {
+	Alarm string
+	Way   struct{ Needs, Field string }
+}
+
+func (d *deployment) fullness() fullness {
+	d.t.Helper()
+	var status struct{ Fullness *fullness }
+	r := subprocess.Run(d.t, d.command("status", "--output", "json"))
+	if err := json.Unmarshal([]byte(r.Stdout), &status); err != nil || status.Fullness == nil {
+		d.t.Fatalf("quorate status: %v\n%s%s", err, r.Stdout, r.Stderr)
+	}
+	return *status.Fullness
+}

@@ -1,0 +1,110 @@
+package planner_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// setQuota gives every container below a value the quota that its image's tag ends with, and then the same image.
+func setQuota(value any) {
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			setQuota(item)
+		}
+	case map[string]any:
+		if image, quota, has := strings.Cut(fmt.Sprint(v["image"]), "-quota-"); has {
+			v["image"], v["args"] = image, []any{fmt.Sprint("--quota-backend-bytes=", regions.Bytes(quota))}
+		}
+		for _, inner := range v {
+			setQuota(inner)
+		}
+	}
+}
+
+// quotaInput is an etcd that runs with a quota of 1Gi and is to get another one. Without a size, it has not said how much it holds.
+func quotaInput(t *testing.T, quota, size string, alarm bool) planner.Input {
+	t.Helper()
+	const now = "v3.6.16-quota-1Gi"
+	w := installed(t, deployment(t, "etcd", static, staticPlan))
+	for _, c := range w.clusters {
+		s := c.sets["bank"]
+		s.image, s.current, s.history, s.pods[0].image = now, now, []string{now}, now
+	}
+	w.image = "v3.6.16-quota-" + quota
+	in := w.input()
+	for _, o := range in.Observed {
+		for _, object := range o.Objects {
+			setQuota([]any{object.Live, object.After})
+		}
+		for _, revision := range o.State.StatefulSets[0].Revisions {
+			setQuota(revision.Template)
+		}
+		if id := (regions.ReplicaID{Cluster: o.Cluster, Pool: "bank"}); size != "" {
+			in.Space = append(in.Space, answers.Space{
+				Host: planner.Host(in.Topology, id), Size: regions.Bytes(size), Quota: 1 << 30, Alarm: alarm,
+			})
+		}
+	}
+	return in
+}
+
+func TestDataQuota(t *testing.T) {
+	t.Parallel()
+	small := []string{"quota-too-small"}
+	for name, tt := range map[string]struct {
+		quota, size     string
+		alarm, disarms  bool
+		restarts, notes int
+		refused         []string
+	}{
+		"raised while full":       {quota: "2Gi", size: "1Gi", alarm: true, disarms: true, restarts: 3},
+		"raised in time":          {quota: "2Gi", size: "900Mi", disarms: true, restarts: 3},
+		"raised unasked":          {quota: "2Gi", disarms: true, restarts: 3},
+		"raised too little":       {quota: "1100Mi", size: "1Gi", alarm: true, refused: small},
+		"lowered":                 {quota: "500Mi", size: "450Mi", restarts: 3},
+		"lowered too far":         {quota: "500Mi", size: "451Mi", refused: small},
+		"lowered unasked":         {quota: "500Mi", restarts: 3, notes: 1},
+		"the same":                {quota: "1Gi", size: "1000Mi"},
+		"the same while full":     {quota: "1Gi", size: "1000Mi", alarm: true, notes: 1},
+		"the same, and room made": {quota: "1Gi", size: "100Mi", alarm: true, disarms: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan := planner.Build(quotaInput(t, tt.quota, tt.size, tt.alarm))
+			if got := refused(plan); !slices.Equal(got, tt.refused) {
+				t.Fatalf("refused with %v", got)
+			}
+			if tt.refused != nil {
+				return
+			}
+			at := slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookDisarm })
+			assert.Equal(t, at >= 0, tt.disarms)
+			assert.Equal(t, plan.Summary.Disruptive, tt.restarts)
+			assert.Equal(t, strings.Count(strings.ToLower(strings.Join(plan.Notes, " ")), "quota"), tt.notes, plan.Notes)
+			for i, s := range plan.Steps {
+				assert.Equal(t, s.Payload.MayBeFull, i <= at, s.ID)
+				assert.Assert(t, at < 0 || i < at || !s.Disruptive(), s.ID)
+			}
+			assert.Assert(t, at < 0 || plan.Steps[at+1].Traits().Gate)
+		})
+	}
+}
+
+func TestDataQuotaOnRecord(t *testing.T) {
+	t.Parallel()
+	for quota, want := range map[string]regions.Change{
+		"2Gi": {Kind: regions.ChangeQuota, From: "1Gi", To: "2Gi"},
+		"1Gi": {Kind: regions.ChangeDisarmed},
+	} {
+		in := quotaInput(t, quota, "100Mi", true)
+		assert.DeepEqual(t, planner.WhatChanges(in, planner.Build(in)), []regions.Change{want})
+	}
+}

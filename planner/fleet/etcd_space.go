@@ -1,0 +1,83 @@
+package fleet
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// etcdSpace is how much the members hold, which is the same in all, and the alarms that they have raised.
+type etcdSpace struct {
+	data     int64
+	alarms   []string // such as NOSPACE
+	disarmed int      // how often they were disarmed
+	onDisarm func()   // what happens right before that
+}
+
+const (
+	noSpace          = "NOSPACE"
+	emptyEtcd        = 20 << 10
+	defaultEtcdQuota = 2 << 30
+)
+
+func (s etcdSpace) size() int64 { return max(s.data, emptyEtcd) }
+
+// listed returns the alarms as a member lists them.
+func (s etcdSpace) listed() []string {
+	var out []string
+	for i, alarm := range s.alarms {
+		out = append(out, fmt.Sprintf("memberID:%d alarm:%s ", i+1, alarm))
+	}
+	return out
+}
+
+// etcdLimits is the part of an etcd that keeps its data within the quota.
+type etcdLimits struct{ *etcd }
+
+var etcdQuotaFlag = regexp.MustCompile(`--quota-backend-bytes=(\d+)`)
+
+// quotaOf returns the quota with which a member was started.
+func (d etcdLimits) quotaOf(id regions.ReplicaID) int64 {
+	quota := int64(defaultEtcdQuota)
+	if p := d.clusters[id.Cluster].pods[id.Pod()]; p != nil {
+		for _, flag := range etcdQuotaFlag.FindAllStringSubmatch(fmt.Sprint(p.templateNamed(p.revision)), -1) {
+			quota, _ = strconv.ParseInt(flag[1], 10, 64) // it is a number
+		}
+	}
+	return quota
+}
+
+// takesWrite plays a client's write, and tells whether it succeeds. Any member that is over its quota raises the alarm for all.
+func (d etcdLimits) takesWrite() bool {
+	over := slices.ContainsFunc(d.reached(), func(id regions.ReplicaID) bool { return d.space.size() >= d.quotaOf(id) })
+	if over && !slices.Contains(d.space.alarms, noSpace) {
+		d.logf("alarm %s", noSpace)
+		d.space.alarms = append(d.space.alarms, noSpace)
+	}
+	return len(d.space.alarms) == 0
+}
+
+// disarm ends all alarms, of whatever kind.
+func (d etcdLimits) disarm(id regions.ReplicaID) rollout.ExecResult {
+	if d.mute[id] || d.waits(id) || d.alone(id) {
+		return timedOut()
+	}
+	if slices.ContainsFunc(d.space.alarms, func(alarm string) bool { return alarm != noSpace }) {
+		d.violation("the alarms %v were disarmed", d.space.alarms)
+	}
+	if d.space.onDisarm != nil {
+		d.space.onDisarm()
+	}
+	ended := d.space.listed()
+	d.space.alarms = nil
+	d.space.disarmed++
+	if !d.takesWrite() {
+		d.violation("the alarm was disarmed while a member had no room")
+	}
+	return rollout.ExecResult{Stdout: strings.Join(append(ended, ""), "\n")}
+}

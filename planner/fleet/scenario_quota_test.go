@@ -1,0 +1,202 @@
+package fleet
+
+import (
+	"slices"
+	"testing"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// withQuota is what is wanted with a limit for the data.
+func withQuota(w wanted, quota string) wanted {
+	w.edit = func(t *regions.Topology) { t.Spec.DataQuota = quota }
+	return w
+}
+
+func quotaOf(quota string) wanted { return withQuota(wantEtcd(etcdOne), quota) }
+
+// holds gives the members that much data, and has a client write. It tells whether that succeeded.
+func (f *fleet) holds(size string) (written bool) {
+	f.do(func() {
+		f.etcd().space.data = regions.Bytes(size)
+		written = etcdLimits{f.etcd()}.takesWrite()
+	})
+	return written
+}
+
+// fullEtcd starts a scenario with a database that takes no writes.
+func fullEtcd(f *fleet) {
+	f.mustApply(quotaOf("64Mi"), "install")
+	if f.holds("64Mi") {
+		f.t.Fatal("it is not full")
+	}
+}
+
+// writesAgain checks that all is as wanted, and that the alarm was disarmed once.
+func (f *fleet) writesAgain(w wanted) {
+	f.t.Helper()
+	f.settled(w)
+	f.do(func() {
+		if space := f.etcd().space; !(etcdLimits{f.etcd()}).takesWrite() || space.disarmed != 1 {
+			f.t.Errorf("alarms %v after %d commands that disarm", space.alarms, space.disarmed)
+		}
+	})
+}
+
+// quotaKinds are applies that bring a database that is full back to writing.
+func quotaKinds() []kind {
+	raised := quotaOf("128Mi")
+	return []kind{{name: "quota", prepared: fullEtcd, wanted: raised, end: func(f *fleet) { f.writesAgain(raised) }}}
+}
+
+// The alarm does not hold back the update that raises the quota, whether it was raised before the plan or during the run.
+func TestQuotaIsRaised(t *testing.T) {
+	t.Parallel()
+	for name, at := range map[string]string{"full before": "", "full meanwhile": "east/partition/bank-0"} {
+		t.Run(name, func(t *testing.T) {
+			everywhere(t, func(f *fleet) {
+				f.mustApply(quotaOf("64Mi"), "install")
+				f.holds(map[bool]string{true: "64Mi", false: "63Mi"}[at == ""])
+				raised := quotaOf("128Mi")
+				c := f.prepare(raised, "raise")
+				c.on = func(e rollout.Event) {
+					if e.Type == rollout.EventStepStart && e.Step == at {
+						f.etcd().space.data = regions.Bytes("64Mi")
+						etcdLimits{f.etcd()}.takesWrite()
+					}
+				}
+				f.must(c)
+				f.writesAgain(raised)
+				if got := f.tookDown(); !slices.Equal(got, updateOrder(raised)) {
+					t.Errorf("taken down: %v", got)
+				}
+			})
+		})
+	}
+}
+
+// One apply enlarges the volumes and raises the quota.
+func TestQuotaWithLargerVolumes(t *testing.T) {
+	t.Parallel()
+	opts := defaults()
+	opts.sized = true
+	simulate(t, opts, func(f *fleet) {
+		fullEtcd(f)
+		both := wantEtcd(etcdOne)
+		both.edit = func(t *regions.Topology) { t.Spec.DataQuota, t.Spec.Storage.Size = "2Gi", "5Gi" }
+		c := f.prepare(both, "both")
+		if !c.plan.Resizes("north") {
+			t.Fatalf("no volume grows: %v", c.plan.Refusals)
+		}
+		f.must(c)
+		f.writesAgain(both)
+	})
+}
+
+// Any other trouble holds that update back, and the alarm holds back every other one.
+func TestQuotaExcusesNothingElse(t *testing.T) {
+	t.Parallel()
+	north := regions.ReplicaID{Cluster: "north", Pool: "bank"}
+	for name, tt := range map[string]struct {
+		wanted  wanted
+		trouble func(*etcd)
+		says    string
+	}{
+		"another alarm":  {quotaOf("128Mi"), func(d *etcd) { d.space.alarms = append(d.space.alarms, "CORRUPT") }, "CORRUPT"},
+		"a member alone": {quotaOf("128Mi"), func(d *etcd) { d.isolate(north) }, "bank-0.north"},
+		"another update": {quotaOf("64Mi").at(etcdTwo), func(*etcd) {}, "spec.dataQuota"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, defaults(), func(f *fleet) {
+				fullEtcd(f)
+				f.do(func() { tt.trouble(f.etcd()) })
+				stopped(t, f.apply(tt.wanted, "update"), tt.says)
+				if got := f.tookDown(); len(got) > 0 || f.holds("64Mi") {
+					t.Errorf("taken down: %v; or the alarm is gone", got)
+				}
+			})
+		})
+	}
+}
+
+// Whoever has made room by hand gets the alarm disarmed by an apply, before anything else that it has to do.
+func TestRoomMadeByHand(t *testing.T) {
+	t.Parallel()
+	for _, image := range []string{etcdOne, etcdTwo} {
+		simulate(t, defaults(), func(f *fleet) {
+			fullEtcd(f)
+			if f.holds("60Mi"); !f.prepare(quotaOf("64Mi"), "too little").plan.Empty() {
+				t.Error("there is something to do without room")
+			}
+			f.holds("20Mi")
+			f.mustApply(quotaOf("64Mi").at(image), "disarm")
+			f.writesAgain(quotaOf("64Mi").at(image))
+		})
+	}
+}
+
+// The step looks for itself: what has happened since the plan was made keeps the alarm raised, or is at least told.
+func TestDisarmingLooksAgain(t *testing.T) {
+	t.Parallel()
+	corrupt := func(s *etcdSpace) { s.alarms = append(s.alarms, "CORRUPT") }
+	for name, tt := range map[string]struct {
+		since    func(*etcdSpace)
+		says     string
+		disarmed int
+	}{
+		"no room":                          {func(s *etcdSpace) { s.data = regions.Bytes("63Mi") }, "63Mi", 0},
+		"another alarm":                    {corrupt, "CORRUPT", 0},
+		"another alarm at the last moment": {func(s *etcdSpace) { s.onDisarm = func() { corrupt(s) } }, "CORRUPT", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, defaults(), func(f *fleet) {
+				fullEtcd(f)
+				f.holds("20Mi")
+				c := f.prepare(quotaOf("64Mi"), "disarm")
+				f.do(func() { tt.since(&f.etcd().space) })
+				stopped(t, c.execute(), tt.says)
+				f.do(func() {
+					if got := f.etcd().space.disarmed; got != tt.disarmed {
+						t.Errorf("disarmed %d times", got)
+					}
+				})
+			})
+		})
+	}
+}
+
+// A rollback lowers the quota only while the data still fits.
+func TestRollbackOfAQuota(t *testing.T) {
+	t.Parallel()
+	simulate(t, defaults(), func(f *fleet) {
+		f.mustApply(quotaOf("64Mi"), "install")
+		f.mustApply(quotaOf("128Mi"), "raise")
+		f.holds("100Mi")
+		if plan := f.rollback(quotaOf("128Mi"), "", "back").plan; !refused(plan, "quota-too-small") {
+			t.Errorf("refusals: %v", plan.Refusals)
+		}
+		f.holds("30Mi")
+		f.must(f.rollback(quotaOf("128Mi"), "", "back"))
+		f.settled(quotaOf("64Mi"))
+	})
+}
+
+// While a cluster is silent its member keeps the former quota, so the others get the new one and the alarm stays.
+func TestQuotaWhileAClusterIsSilent(t *testing.T) {
+	t.Parallel()
+	simulate(t, defaults(), func(f *fleet) {
+		raised := withQuota(inFive(etcdOne), "128Mi")
+		f.mustApply(withQuota(inFive(etcdOne), "64Mi"), "install")
+		f.holds("64Mi")
+		f.do(func() { f.silence("north", true) })
+		c := f.prepare(raised, "raise")
+		f.must(c)
+		if !slices.ContainsFunc(c.plan.Held, func(h planner.Held) bool { return h.Step == "disarm" }) || len(f.tookDown()) == 0 {
+			t.Errorf("put off: %v; taken down: %v", c.plan.Held, f.tookDown())
+		}
+		f.returns("north", raised)
+		f.writesAgain(raised)
+	})
+}

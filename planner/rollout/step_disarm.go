@@ -1,0 +1,100 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// disarmStep has a database that was full take writes again, once every member has room.
+type disarmStep struct {
+	stepBase
+	how kustomize.Space
+}
+
+func disarmAction(b stepBase) action {
+	if b.Profile.Hooks.Space == nil || b.Profile.Hooks.Gate == nil {
+		return nil
+	}
+	return disarmStep{b, *b.Profile.Hooks.Space}
+}
+
+func alarmed(m answers.Space) bool { return m.Alarm }
+
+func (s disarmStep) satisfied(ctx context.Context) (bool, string) {
+	members, missing := s.members(ctx, s.observeAll(ctx, s.clusters()))
+	return len(missing) == 0 && !slices.ContainsFunc(members, alarmed), "it is not raised"
+}
+
+// members asks one replica of every cluster how large the data of the members is, and says of which ones that is not known.
+func (s disarmStep) members(ctx context.Context, v view) (members []answers.Space, missing []string) {
+	states := v.all()
+	said := make([][]answers.Space, len(states))
+	group := s.Clock.Group()
+	for i, state := range states {
+		if id, found := firstUp(state); found {
+			group.Go(func() error {
+				said[i], _ = answers.ReadSpace(s.how, s.quorum().ask(ctx, id, s.how.Show).Stdout) // what cannot be read tells of nobody
+				return nil
+			})
+		}
+	}
+	_ = group.Wait() // each goroutine fills its own slot
+	members, missing = answers.AgreedSpace(said), v.silent(s.clusters())
+	for _, host := range s.gate().hosts(v) {
+		if !slices.ContainsFunc(members, func(m answers.Space) bool { return m.Host == host }) {
+			missing = append(missing, host+" to say how large its data is")
+		}
+	}
+	return members, missing
+}
+
+// perform asks the gate last of all: the command ends every alarm, so there must be no other one.
+func (s disarmStep) perform(ctx context.Context) error {
+	return s.waits().poll(ctx, wait{
+		clusters: s.clusters(), deadline: s.timeout(), recheck: guardRecheck, yields: true,
+		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+			v := s.observeAll(ctx, s.clusters())
+			members, missing := s.members(ctx, v)
+			if len(missing) > 0 || !slices.ContainsFunc(members, alarmed) {
+				return missing, nil
+			}
+			if at := slices.IndexFunc(members, func(m answers.Space) bool { return !m.HasRoom(m.Quota) }); at >= 0 {
+				return nil, fmt.Errorf("%s, so the database still takes no writes: %s", planner.CrampedText(members[at]),
+					planner.FullText(s.how))
+			}
+			if missing, _ = s.gate().ask(ctx, v); len(missing) > 0 {
+				return missing, nil
+			}
+			return nil, s.disarm(ctx, v)
+		},
+	})
+}
+
+// disarm fails if the command has ended another alarm too, one that was raised since the gate was asked.
+func (s disarmStep) disarm(ctx context.Context, v view) error {
+	if err := s.intend(s.step.Summary, v); err != nil {
+		return err
+	}
+	stdout, err := s.database().ask(ctx, v, s.how.Disarm)
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.step.Summary, err)
+	}
+	if err := s.wrote("database", ""); err != nil {
+		return err
+	}
+	for line := range strings.Lines(strings.TrimSpace(stdout)) {
+		if meant, _ := regexp.MatchString(s.how.Alarm, line); !meant {
+			return fmt.Errorf("another alarm was raised at the same moment, and the database has disarmed it too: %s; find its cause "+
+				"before anything else", regions.InLine(strings.TrimSpace(line)))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package regions
+
+import (
+	"cmp"
+
+	"quorate.dev/quorate/kustomize/profiles"
+)
+
+// dataQuotaOf returns spec.dataQuota, or the database's own default. It is empty if the database has no such limit.
+func dataQuotaOf(t *Topology) string {
+	return cmp.Or(t.Spec.DataQuota, t.database().Topology.DataQuota.Default)
+}
+
+// quotaFor returns the largest quota, in whole MiB, with which a volume still has room for the database's other files.
+func quotaFor(rules profiles.DataQuota, volume int64) int64 {
+	return max(0, volume-Bytes(rules.Beside)) / rules.Copies / leastBytes * leastBytes
+}
+
+// FirstDataQuota returns spec.dataQuota for a new deployment with volumes of a size: the database's default, or less if that does not fit.
+// It is empty if the profile has no such field, or if nothing fits.
+func FirstDataQuota(profile, size string) string {
+	facts, _ := profiles.Of(profile)
+	rules := facts.Topology.DataQuota
+	if rules.Flag == "" || quotaFor(rules, Bytes(size)) == 0 {
+		return ""
+	}
+	return SizeText(min(Bytes(rules.Default), quotaFor(rules, Bytes(size))))
+}
+
+const dataQuotaPath = "spec.dataQuota"
+
+// dataQuota checks the field only where it is written: topologies without it have volumes of any size.
+func (c workloadCheck) dataQuota() {
+	s, rules := c.t.Spec, c.t.database().Topology.DataQuota
+	if s.DataQuota == "" && !c.written(dataQuotaPath) {
+		return
+	}
+	if rules.Flag == "" {
+		c.errorf(dataQuotaPath, codeNotForProfile, "remove dataQuota", "with profile %s, quorate sets no limit for the data", s.Profile)
+		return
+	}
+	if _, valid := c.quantity(dataQuotaPath, s.DataQuota); !valid {
+		return
+	}
+	if problem, hint := WrongUnit("dataQuota", s.DataQuota); problem != "" {
+		c.errorf(dataQuotaPath, codeInvalidQuantity, hint, "%s", problem)
+		return
+	}
+	if Bytes(s.DataQuota) <= 0 {
+		c.errorf(dataQuotaPath, codeInvalidQuantity, "write a size such as "+rules.Default, "%q is too large to count",
+			shorten(s.DataQuota))
+		return
+	}
+	if Bytes(s.DataQuota) > Bytes(rules.Suggested) {
+		c.warnf(dataQuotaPath, codeLargeQuota, "try first how long a replica takes to start and to be copied with that much data",
+			"dataQuota %s is more than the %s that %s suggests at most", s.DataQuota, rules.Suggested, s.Profile)
+	}
+	c.quotaFits(rules)
+}
+
+// quotaFits compares the quota with the smallest volume.
+func (c workloadCheck) quotaFits(rules profiles.DataQuota) {
+	var where, size string
+	c.eachCluster(func(cl Cluster, _ Region, _ string) {
+		if own := c.t.StorageOf(cl).Size; Bytes(own) > 0 && (size == "" || Bytes(own) < Bytes(size)) {
+			where, size = cl.Name, own
+		}
+	})
+	written := c.t.Spec.DataQuota
+	quota := Bytes(written)
+	hint := "write a storage.size of at least " + SizeText(rules.Copies*quota+Bytes(rules.Beside)) + ", or a smaller dataQuota"
+	switch {
+	case size == "": // reported already
+	case quota > Bytes(size):
+		c.errorf(dataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s is more than the volumes of cluster %s hold, which is %s", written,
+			shorten(where), size)
+	case quota > (Bytes(size)-Bytes(rules.Beside))/rules.Copies:
+		c.warnf(dataQuotaPath, codeQuotaFillsVolume, hint, "dataQuota %s leaves too little of the %s in cluster %s: at times a volume "+
+			"holds %d copies of the data, and %s of other files", written, size, shorten(where), rules.Copies, rules.Beside)
+	}
+}
