@@ -65,33 +65,37 @@ func grow(pic *picture, d *draft) {
 		})
 	}
 	for _, id := range toRemount(pic) {
-		if !pic.serves(id) {
+		if downOnNode(pic, id) {
 			remountOne(pic, d, id, ConditionRunning) // it may need others before it is ready
 		}
 	}
 }
 
-// toRemount returns the replicas that are restarted unless their file systems have grown by then.
+// downOnNode reports whether a replica does not serve although a node has its volumes. A full disk may be why.
+func downOnNode(pic *picture, id regions.ReplicaID) bool {
+	return !pic.serves(id) && Mounted(pic.poolNamed(id).site.state, id)
+}
+
+// toRemount returns the replicas that are restarted unless their file systems have grown by then. One without a pod is among them: its
+// next pod may come before the driver has done its part.
 func toRemount(pic *picture) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, v := range toGrow(pic) {
-		mounted := slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool {
-			return s.Cluster == v.Replica.Cluster && Mounted(s, v.Replica)
-		})
-		if pic.RestartToGrow && mounted && !slices.Contains(out, v.Replica) {
+		member := v.Replica.Ordinal < pic.poolNamed(v.Replica).members
+		if pic.RestartToGrow && member && !slices.Contains(out, v.Replica) {
 			out = append(out, v.Replica)
 		}
 	}
 	return out
 }
 
-// remount restarts those that serve, as carefully as an update. It comes after one, whose restarts may have done the same.
+// remount restarts the others, as carefully as an update. It comes after one, whose restarts may have done the same.
 func remount(pic *picture, d *draft) {
 	done := 0
 	for _, id := range toRemount(pic) {
-		if pic.serves(id) && remountOne(pic, d, id, ConditionReady) {
+		if !downOnNode(pic, id) && remountOne(pic, d, id, ConditionReady) {
 			checkHealth(pic, d, remountID(id))
-			soak(d, remountID(id), pic.Topology.Spec.Rollout.SoakDuration())
+			soak(d, remountID(id), soakTime(pic, done))
 			done++
 		}
 	}

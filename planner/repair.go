@@ -40,13 +40,16 @@ func repair(pic *picture, d *draft) {
 }
 
 // updatedBefore counts the replicas that already run the desired template because of a run that ended before it had checked
-// them. The last of them may be that run's canary.
+// them. The last of them may be that run's canary. Where all run that template, it leaves out those that have yet to restart to grow.
 func updatedBefore(pic *picture, unverified string) int {
-	n := 0
+	n, outdated := 0, 0
 	for _, p := range pic.pools() {
 		if unverified != "" && p.live != nil {
-			n += p.replicas() - len(p.outdated())
+			n, outdated = n+p.replicas()-len(p.outdated()), outdated+len(p.outdated())
 		}
+	}
+	if n > 0 && outdated == 0 {
+		n -= len(slices.DeleteFunc(toRemount(pic), func(id regions.ReplicaID) bool { return !pic.serves(id) }))
 	}
 	return n
 }
@@ -64,7 +67,7 @@ func unverifiedRun(pic *picture) string {
 
 // replicasChange reports whether this plan takes a replica down, starts one, or completes an update.
 func replicasChange(pic *picture) bool {
-	return slices.ContainsFunc(pic.pools(), func(p *pool) bool {
+	return len(toRemount(pic)) > 0 || slices.ContainsFunc(pic.pools(), func(p *pool) bool {
 		// An earlier update may have reached every replica, but ended before that was seen.
 		unsettled := p.live != nil && !p.leftAlone && p.live.Replicas > 0 && p.live.CurrentRevision != p.target
 		// A StatefulSet that is created again around its pods also starts the missing ones between them.
