@@ -101,8 +101,15 @@ func refuseEach(pic *picture, d *draft, due []replacement) {
 			return
 		}
 	}
+	if len(due) == 0 {
+		return
+	}
+	// Nothing is waited for before the disk of a replica that is down goes, and the data of another one may still be on its way.
+	early := due[0].earlier == nil && slices.ContainsFunc(pic.wanted(), func(id regions.ReplicaID) bool {
+		return replacementOf(pic, id).earlier != nil
+	})
 	others := slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool {
-		return len(due) < 2 || !d.members.Down[id] || id == due[0].id()
+		return !d.members.Down[id] || !early && (len(due) < 2 || id == due[0].id())
 	})
 	if len(others) > 0 {
 		d.refuse(Refusal{
