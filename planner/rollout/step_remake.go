@@ -100,7 +100,11 @@ func (r remaking) orphan(ctx context.Context, seen view) (*orphaned, error) {
 	r.mark(true)
 	switch err := r.Resizing.Orphan(ctx, r.step.Cluster, *set); {
 	case errors.Is(err, ErrChanged):
-		if again := r.observeAll(ctx, []string{r.step.Cluster}); stands(again.states[r.step.Cluster], *set) {
+		again := r.observeAll(ctx, []string{r.step.Cluster})
+		if silent := again.firstError(); silent != nil {
+			return &orphaned{*set, template}, fmt.Errorf("%s: %w", detail, silent)
+		}
+		if stands(again.states[r.step.Cluster], *set) {
 			r.mark(false)
 			return nil, err
 		}
