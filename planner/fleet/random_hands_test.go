@@ -30,6 +30,16 @@ func (h *hazards) hand() {
 	}
 }
 
+// enlarge gives a claim the size of the topology before a run comes to it.
+func (h *hazards) enlarge() {
+	c := h.clusters[h.names()[h.rng.IntN(len(h.clusters))]]
+	size := h.topology.Spec.Storage.Size
+	if of := c.claims[c.claimName(bankIn(c.name, h.rng.IntN(3)))]; of != nil && regions.Bytes(of.size) < regions.Bytes(size) {
+		c.logf("%s: claim enlarged by hand", of.replica)
+		c.driver.ask(of, size)
+	}
+}
+
 // lose deletes data somewhere, between two runs: a volume claim whose pod runs on, or everything in a cluster. The
 // others have copies of the data, unless somebody took data away before, or each member has its own.
 func (h *hazards) lose() {

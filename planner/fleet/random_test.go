@@ -94,6 +94,10 @@ func history(t *testing.T, seed uint64, faults int) {
 		}
 		commands = []wanted{one, one.at(imageBad), one.at(etcdTwo)}
 	}
+	opts.sized = seed%7 < 3
+	for i := 1 + int(seed%2); opts.sized && i < len(commands); i++ { // the disks grow with the second command, or with the last
+		commands[i] = commands[i].sized("2Gi")
+	}
 	simulate(t, opts, func(f *fleet) {
 		h := &hazards{fleet: f, rng: rng, rate: 0.01 + 0.05*rng.Float64(), left: faults}
 		for i, w := range commands {
@@ -112,6 +116,9 @@ func history(t *testing.T, seed uint64, faults int) {
 		}
 		time.Sleep(time.Minute) // virtual: what was deleted by hand at the very end is back
 		f.settled(commands[len(commands)-1])
+		if opts.sized {
+			f.fitted(commands[len(commands)-1])
+		}
 	})
 }
 
@@ -196,7 +203,7 @@ func (h *hazards) fault(op string, _ int) fault {
 		return fine
 	}
 	faults := []fault{changed, lostBefore, lostAfter, crashBefore, crashAfter}
-	if op != "set-rollout" && op != "delete-pod" {
+	if op != "set-rollout" && op != "delete-pod" && op != "orphan" {
 		faults = faults[1:]
 	}
 	if op == "journal" {
@@ -213,6 +220,8 @@ func (h *hazards) event(e rollout.Event) {
 		h.deleteByHand()
 	case h.happens(h.rate / 8):
 		h.hand()
+	case h.opts.sized && h.happens(h.rate/4):
+		h.enlarge()
 	case h.etcd() != nil && h.happens(h.rate):
 		h.wander()
 	case e.Type != rollout.EventStepStart:

@@ -27,7 +27,8 @@ func (p resizingPort) Grow(ctx context.Context, cluster string, seen regions.Cla
 			return fmt.Errorf("%w: claim %s is another one now", rollout.ErrChanged, seen.Name)
 		}
 		p.permitted(cluster, "grow "+seen.Name)
-		p.checkGrown(of)
+		intent, _ := p.lastIntent(cluster)
+		p.checkGrown(of, p.steps[intent.Step].Payload.Remounts)
 		p.enlarged = append(p.enlarged, of)
 		if c.admission.denied {
 			return fmt.Errorf("persistentvolumeclaims %q is forbidden", seen.Name)
@@ -44,11 +45,12 @@ func (p resizingPort) Grow(ctx context.Context, cluster string, seen regions.Cla
 }
 
 // checkGrown checks that a run turns to the volumes of another replica only once all that it has asked for have grown, as far as they can
-// without a pod. So none is asked after a refusal or a failure.
-func (p resizingPort) checkGrown(next *claim) {
+// without a new pod. So none is asked after a refusal or a failure.
+func (p resizingPort) checkGrown(next *claim, remounts bool) {
 	for _, of := range p.enlarged {
 		c := p.clusters[of.replica.Cluster]
 		waitsForPod := of.resize.Stage == regions.ResizeOnNode && (!of.wasMounted(c) || c.isAway(of.replica))
+		waitsForPod = waitsForPod || remounts && of.resize.Stage != regions.ResizeFailed && of.resize.Stage != regions.ResizeInfeasible
 		grown := regions.Bytes(of.capacity) >= regions.Bytes(of.size) && of.requests > 0
 		if of.replica != next.replica && !grown && !waitsForPod && c.claims[of.volume.claimName] == of {
 			p.violation("the volume of %s is asked to grow before that of %s has", next.replica, of.replica)
@@ -96,6 +98,10 @@ func (p resizingPort) checkOrphaned(s *set) {
 		p.violation("%s is deleted by epoch %d, after epoch %d has marked it", s.setName, p.epoch, s.epoch)
 	}
 	newest := s.revisionFor(s.spec.template)
+	intent, _ := p.lastIntent(s.cluster.name)
+	if step := p.steps[intent.Step]; step.Disruptive() && step.Payload.Condition == planner.ConditionRunning {
+		newest = s.current // no update can begin before the replica that is down has room again
+	}
 	for i := range s.spec.replicas {
 		switch q := s.pods[s.podName(i)]; {
 		case q != nil && q.revision != newest:

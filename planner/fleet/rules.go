@@ -121,7 +121,7 @@ func (i *invariants) checkSoak(p *pod) {
 		return
 	}
 	soak := i.topology.Spec.Rollout.SoakDuration()
-	if n <= i.topology.Spec.Rollout.Canary.Replicas && i.lastForeignChange.IsZero() {
+	if n <= i.topology.Spec.Rollout.Canary.Replicas && i.lastForeignChange.IsZero() && !p.given { // order lacks a member that had left
 		soak = i.topology.Spec.Rollout.Canary.SoakDuration()
 	}
 	if i.since(i.lastForeignChange) < 2*time.Minute+soak {
@@ -228,10 +228,11 @@ func (r *run) grown(cluster, op string) {
 	}
 }
 
-// restarts tells whether a step may start many replicas at once: the database did not serve when the run began, or a
-// drill took them away.
+// restarts tells whether a step may start many replicas at once: the database did not serve when the run began, a
+// drill took them away, or they ended while the step had their set deleted.
 func (r *run) restarts(intent journal.Entry) bool {
-	return (r.stood || r.returns) && r.steps[intent.Step].Payload.Together
+	step := r.steps[intent.Step]
+	return (r.stood || r.returns) && step.Payload.Together || step.Traits().Orphans
 }
 
 // ended checks that a step which updated or added a replica ends with that replica serving.

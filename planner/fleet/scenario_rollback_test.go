@@ -34,7 +34,7 @@ func (f *fleet) rollback(w wanted, to, id string) *command {
 	if len(problems.Errors()) > 0 {
 		f.t.Fatal(problems)
 	}
-	in.Topology, in.Desired, in.Again = former, desired(former, f.opts), true
+	in.Topology, in.Desired, in.Again, in.GoesBack = former, desired(former, f.opts), true, true
 	in = f.Observe(in)
 	c := f.command(in, planner.Build(in), id)
 	c.work.By.TakesBack = way.Leaves

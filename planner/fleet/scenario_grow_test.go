@@ -1,0 +1,247 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// A new size reaches every volume and every StatefulSet, and no pod changes.
+func TestDisksGrow(t *testing.T) {
+	t.Parallel()
+	for name, w := range everyDatabase() {
+		t.Run(name, func(t *testing.T) {
+			onDisks(t, whileMounted, w, func(f *fleet) {
+				before, c := f.uids(), f.prepare(w.sized("2Gi"), "grow")
+				assert.Equal(f.t, c.plan.Summary.Disruptive, 0)
+				f.must(c)
+				f.fitted(w.sized("2Gi"))
+				f.samePods(before)
+				remade := f.remade()
+				assert.DeepEqual(f.t, remade, slices.Compact(slices.Clone(remade)))
+			})
+		})
+	}
+}
+
+func TestDisksOfOneClusterGrow(t *testing.T) {
+	w := fiveNodes()
+	onDisks(t, whileMounted, w, func(f *fleet) {
+		before := f.uids()
+		f.must(f.prepare(w.sizedIn("east", "2Gi"), "grow"))
+		f.fitted(w.sizedIn("east", "2Gi"))
+		f.samePods(before)
+		assert.DeepEqual(f.t, f.remade(), []string{"east/bank"})
+		assert.DeepEqual(f.t, f.claimsWhere(wasAsked), []regions.ReplicaID{bankIn("east", 0), bankIn("east", 1)})
+	})
+}
+
+// The cluster that is last in the order objects, and nothing changes in any.
+func TestEveryClusterIsAskedBeforeDisksGrow(t *testing.T) {
+	t.Parallel()
+	w := fiveNodes().with(2, 2, 2)
+	for name, test := range map[string]struct {
+		rules admission
+		size  string
+		code  string
+	}{
+		"class":         {admission{rigid: true}, "2Gi", "cannot-grow"},
+		"quota for one": {admission{quota: 3 << 30}, "2Gi", "cannot-grow"},
+		"no quota left": {admission{quota: 2 << 30}, "2Gi", "cannot-grow"},
+		"smaller":       {admission{}, "512Mi", "other-disks"},
+		"quota for all": {admission{quota: 4 << 30}, "2Gi", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onDisks(t, whileMounted, w, func(f *fleet) {
+				test.rules.cluster = f.clusters["north"]
+				f.do(func() { f.clusters["north"].admission = test.rules })
+				c := f.prepare(w.sized("2Gi").sizedIn("north", test.size), "grow")
+				if test.code == "" {
+					f.must(c)
+					f.fitted(w.sized("2Gi"))
+					return
+				}
+				f.isRefused(c, test.code)
+			})
+		})
+	}
+}
+
+// A quota that is used up between the plan and the run stops it at that claim.
+func TestAClaimThatIsRefusedStopsTheRun(t *testing.T) {
+	w := fiveNodes()
+	onDisks(t, whileMounted, w, func(f *fleet) {
+		c := f.prepare(w.sized("2Gi"), "grow")
+		f.do(func() { f.clusters["east"].admission.quota = 2 << 30 })
+		failed := f.fails(c)
+		assert.Check(f.t, failed.Kind == planner.KindGrow && failed.Cluster == "east", failed.ID)
+		assert.Check(f.t, len(f.claimsWhere(wasAsked)) == 2 && len(f.remade()) == 0)
+	})
+}
+
+// The fifth of nine fails. What grew stays grown, no StatefulSet is made anew, and the same command goes on once the driver is mended.
+func TestADriverFailsForOneClaim(t *testing.T) {
+	t.Parallel()
+	for _, stage := range []regions.ResizeStage{regions.ResizeFailed, regions.ResizeInfeasible} {
+		t.Run(string(stage), func(t *testing.T) {
+			w := want(imageOne)
+			onDisks(t, whileMounted, w, func(f *fleet) {
+				before, east := f.uids(), f.clusters["east"].driver
+				f.do(func() { east.failsAt = map[string]regions.ResizeStage{"data-bank-1": stage} })
+				for _, id := range []string{"grow", "once-more"} {
+					if id != "grow" && stage == regions.ResizeInfeasible {
+						f.isRefused(f.prepare(w.sized("2Gi"), id), "cannot-grow")
+						continue
+					}
+					failed := f.fails(f.prepare(w.sized("2Gi"), id))
+					assert.Check(f.t, failed.Cluster == "east" && failed.Payload.Claim == "data-bank-1", failed.ID)
+					assert.Check(f.t, len(f.claimsWhere(hasGrown)) == 4 && len(f.claimsWhere(wasAsked)) == 5 && len(f.remade()) == 0)
+				}
+				f.do(func() { east.failsAt = nil })
+				time.Sleep(resizerRound)
+				f.must(f.prepare(w.sized("2Gi"), "mended"))
+				f.fitted(w.sized("2Gi"))
+				f.samePods(before)
+			})
+		})
+	}
+}
+
+// A driver that fails for a moment is waited for.
+func TestADriverRecoversByItself(t *testing.T) {
+	w := wantEtcd(etcdOne)
+	onDisks(t, whileMounted, w, func(f *fleet) {
+		west := f.clusters["west"].driver
+		f.do(func() {
+			west.failsAt = map[string]regions.ResizeStage{"data-bank-0": regions.ResizeFailed}
+			f.after(time.Minute, func() { west.failsAt = nil })
+		})
+		f.must(f.prepare(w.sized("2Gi"), "grow"))
+		f.fitted(w.sized("2Gi"))
+	})
+}
+
+// A size that cannot be had is lowered: to one that can, or back to what the volumes have.
+func TestASizeIsLoweredAfterItWasInfeasible(t *testing.T) {
+	t.Parallel()
+	w := wantEtcd(etcdOne)
+	for _, size := range []string{"4Gi", "1Gi"} {
+		t.Run(size, func(t *testing.T) {
+			onDisks(t, whileMounted, w, func(f *fleet) {
+				f.drivers(func(d *driver) { d.largest = 4 << 30 })
+				f.fails(f.prepare(w.sized("100Gi"), "too-large"))
+				f.must(f.prepare(w.sized(size), "lower"))
+				if f.settled(w.sized(size)); size != "1Gi" { // no claim may ask for just what it has
+					f.fitted(w.sized(size))
+				}
+			})
+		})
+	}
+}
+
+// What somebody has enlarged is taken up: the plan names the size for the file, and with that only the StatefulSets change.
+func TestDisksThatWereEnlargedByHand(t *testing.T) {
+	w := fiveNodes()
+	onDisks(t, whileMounted, w, func(f *fleet) {
+		before := f.uids()
+		f.drivers(func(d *driver) {
+			for _, of := range d.claims {
+				d.ask(of, "3Gi")
+			}
+		})
+		time.Sleep(2 * time.Minute)
+		plan := f.prepare(w, "look").plan
+		assert.Check(f.t, plan.Empty() && len(plan.Refusals) == 0 && noted(plan, "size: 3Gi"), "%v %v", plan.Notes, plan.Refusals)
+		f.isRefused(f.prepare(w.sized("2Gi"), "between"), "other-disks")
+		f.must(f.prepare(w.sized("3Gi"), "take-up"))
+		f.fitted(w.sized("3Gi"))
+		f.samePods(before)
+		assert.Equal(f.t, len(f.claimsWhere(func(of *claim) bool { return of.requests != 1 })), 0)
+	})
+}
+
+// The size changes together with something else. New replicas begin with the new size, and those that leave do not grow.
+func TestDisksGrowWithOtherChanges(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		from, to        wanted
+		restarts, grown int
+	}{
+		"image":          {fiveNodes(), fiveNodes().at(imageTwo), 5, 5},
+		"image of etcd":  {wantEtcd(etcdOne), wantEtcd(etcdTwo), 3, 3},
+		"more":           {fiveNodes(), sevenNodes(), 0, 5},
+		"more and image": {fiveNodes(), sevenNodes().at(imageTwo), 5, 5},
+		"fewer":          {sevenNodes(), fiveNodes(), 0, 5},
+		"more members":   {threeMembers(), fiveMembers(), 0, 3},
+		"fewer members":  {fiveMembers(), threeMembers(), 0, 3},
+		"moved":          {sevenNodes(), sevenNodes().with(2, 3, 2), 0, 6},
+		"region":         {threeMembers(), threeMembers().and(addSouth), 0, 3},
+		"per zone":       {zoned(fiveNodes(), fiveNodes().replicas), zoned(sevenNodes(), sevenNodes().replicas).at(imageTwo), 5, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onDisks(t, whileMounted, test.from, func(f *fleet) {
+				f.must(f.prepare(test.to.sized("2Gi"), "both"))
+				f.fitted(test.to.sized("2Gi"))
+				assert.Equal(f.t, fmt.Sprint(len(f.tookDown()), len(f.claimsWhere(wasAsked))), fmt.Sprint(test.restarts, test.grown))
+			})
+		})
+	}
+}
+
+// An update that was cut off, or that failed, is ended before its StatefulSet is made anew.
+func TestDisksGrowAfterHalfAnUpdate(t *testing.T) {
+	t.Parallel()
+	w := fiveNodes()
+	for name, half := range map[string]func(*fleet){
+		"killed": func(f *fleet) {
+			f.killedWhen(f.prepare(w.at(imageTwo), "half"), func() bool { return len(f.order) == 3 })
+		},
+		"failed": func(f *fleet) { f.fails(f.prepare(w.at(imageBad), "half")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onDisks(t, whileMounted, w, func(f *fleet) {
+				half(f)
+				f.must(f.prepare(w.at(imageTwo).sized("2Gi"), "both"))
+				f.fitted(w.at(imageTwo).sized("2Gi"))
+				assert.Equal(f.t, len(f.tookDown()), 5)
+			})
+		})
+	}
+}
+
+// fill makes the disks of replicas so full that their processes end.
+func (f *fleet) fill(ids ...regions.ReplicaID) {
+	f.do(func() {
+		f.lastForeignChange = f.now()
+		for _, id := range ids {
+			f.diskOf(id).full = true
+			f.clusters[id.Cluster].pods[id.Pod()].fail(crashLoop)
+		}
+	})
+	time.Sleep(20 * time.Minute)
+}
+
+// Replicas that are down for want of room hold nothing back, even if the database has no quorum without them.
+func TestFullDisksGrow(t *testing.T) {
+	t.Parallel()
+	one, most := []regions.ReplicaID{bankIn("north", 0)}, []regions.ReplicaID{bankIn("north", 0), bankIn("east", 0), bankIn("west", 0)}
+	for name, w := range map[string]wanted{"cockroachdb": fiveNodes(), "static": wantEtcd(etcdOne), "dynamic": threeMembers()} {
+		for _, full := range [][]regions.ReplicaID{one, most} {
+			t.Run(fmt.Sprint(name, "-", len(full)), func(t *testing.T) {
+				onDisks(t, whileMounted, w, func(f *fleet) {
+					f.fill(full...)
+					f.must(f.prepare(w.sized("2Gi"), "grow"))
+					time.Sleep(6 * time.Minute) // virtual: the longest pause of a kubelet
+					f.fitted(w.sized("2Gi"))
+					f.undisturbed()
+				})
+			})
+		}
+	}
+}

@@ -1,0 +1,268 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// Disks grow where they can, and the others once their cluster is back.
+func TestDisksGrowWithoutARegion(t *testing.T) {
+	t.Parallel()
+	w, large := fiveNodes(), fiveNodes().sized("2Gi")
+	t.Run("silent", func(t *testing.T) {
+		onDisks(t, whileMounted, w, func(f *fleet) {
+			before := f.uids()
+			f.do(func() { f.silence("north", true) })
+			f.must(f.prepare(large, "grow"))
+			assert.Equal(f.t, len(f.claimsWhere(hasGrown)), 4)
+			f.returns("north", large)
+			f.fitted(large)
+			f.samePods(before)
+		})
+	})
+	t.Run("evacuated", func(t *testing.T) {
+		onDisks(t, whileMounted, w, func(f *fleet) {
+			f.must(f.evacuate(w, "r-east", "away"))
+			before := f.uids()
+			f.must(f.prepare(large, "grow"))
+			f.gone(large, "east")
+			assert.Check(f.t, f.prepare(large, "again").plan.Empty())
+			f.must(f.restore(large, "r-east", "back"))
+			f.fitted(large)
+			f.samePods(before)
+		})
+	})
+	t.Run("evacuated and restored with the new size", func(t *testing.T) {
+		onDisks(t, whileMounted, w, func(f *fleet) {
+			f.must(f.evacuate(w, "r-east", "away"))
+			f.must(f.restore(large, "r-east", "back"))
+			f.fitted(large)
+		})
+	})
+}
+
+// A rollback puts the image back, and leaves volumes and their templates as large as they are.
+func TestRollbackLeavesDisksAlone(t *testing.T) {
+	t.Parallel()
+	w := fiveNodes()
+	for name, image := range map[string]string{"after a run that ended": imageTwo, "after one that failed": imageBad} {
+		t.Run(name, func(t *testing.T) {
+			onDisks(t, whileMounted, w, func(f *fleet) {
+				both := w.at(image).sized("2Gi")
+				assert.Equal(f.t, f.apply(both, "both") != nil, image == imageBad)
+				remade := f.remade()
+				f.must(f.rollback(both, "", "back"))
+				assert.DeepEqual(f.t, f.remade(), remade)
+				assert.Equal(f.t, len(f.claimsWhere(hasGrown)), 5)
+				assert.Check(f.t, f.rollback(both, "", "again").plan.Empty())
+				before := f.uids()
+				f.must(f.prepare(w.sized("2Gi"), "size-alone"))
+				f.fitted(w.sized("2Gi"))
+				f.samePods(before)
+			})
+		})
+	}
+}
+
+// A pod ends while its StatefulSet is missing. It comes back with its own disk, whether the run lives or the next one has to see to it.
+func TestAPodEndsWhileItsSetIsMissing(t *testing.T) {
+	t.Parallel()
+	for name, w := range map[string]wanted{"cockroachdb": fiveNodes(), "static": inFive(etcdOne), "dynamic": fiveMembers()} {
+		for _, ordinals := range [][]int{{0}, {1}, {0, 1}} {
+			for _, killed := range []bool{false, true} {
+				t.Run(fmt.Sprint(name, ordinals, killed), func(t *testing.T) {
+					onDisks(t, whileMounted, w, func(f *fleet) { f.podsEndWithoutSet(w.sized("2Gi"), ordinals, killed) })
+				})
+			}
+		}
+	}
+}
+
+func (f *fleet) podsEndWithoutSet(w wanted, ordinals []int, killed bool) {
+	before, c := f.uids(), f.prepare(w, "grow")
+	end := func() {
+		for _, ordinal := range ordinals {
+			delete(before, bankIn("west", ordinal))
+			p := f.clusters["west"].pods[bankIn("west", ordinal).Pod()]
+			p.remove(p, "hand")
+		}
+	}
+	if killed {
+		f.killedWhen(c, f.lacksSet)
+		f.do(end)
+		time.Sleep(time.Minute)
+		c = f.prepare(w, "again")
+	} else {
+		c.fault = func(op string, _ int) fault {
+			if op == "orphan" && len(f.clusters["west"].ending) == 0 && f.clusters["west"].installed["bank"] == 1 {
+				f.after(time.Millisecond, end)
+			}
+			return fine
+		}
+	}
+	f.must(c)
+	time.Sleep(time.Minute)
+	f.fitted(w)
+	f.samePods(before)
+	assert.Equal(f.t, len(f.claimsWhere(hasGrown)), 5)
+}
+
+// A saved plan is run, killed while a StatefulSet is gone, and run again.
+func TestASavedGrowthGoesOn(t *testing.T) {
+	t.Parallel()
+	w := fiveNodes()
+	for name, test := range map[string]struct {
+		to    wanted
+		grows growth
+		flags func(*planner.Input)
+	}{
+		"size":            {w.sized("2Gi"), whileMounted, func(*planner.Input) {}},
+		"size and image":  {w.sized("2Gi").at(imageTwo), whileMounted, func(*planner.Input) {}},
+		"size and more":   {sevenNodes().sized("2Gi"), whileMounted, func(*planner.Input) {}},
+		"restart-to-grow": {w.sized("2Gi"), whileDetached, restartToGrowFlag},
+		"new-disks":       {w.onClass("fast"), whileMounted, newDisksFlag},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onDisks(t, test.grows, w, func(f *fleet) {
+				in, c := f.flagged(test.to, "killed", test.flags)
+				saved := planner.Save(c.plan, in)
+				f.killedWhen(c, f.lacksSet)
+				f.goOnWith(test.to, saved, "again")
+				f.goOnWith(test.to, saved, "later")
+				if in.NewDisks {
+					f.must(f.moveAll(test.to, "replace"))
+				}
+				f.fitted(test.to)
+			})
+		})
+	}
+}
+
+// A rehearsal of a saved plan begins with the volumes that the plan found, and restarts nobody.
+func TestAGrowthIsRehearsed(t *testing.T) {
+	w := fiveNodes()
+	onDisks(t, whileMounted, w, func(f *fleet) {
+		in := f.input(w.sized("2Gi"), "saved")
+		saved := planner.Save(planner.Build(in), in)
+		before, _ := Former(saved, in)
+		model := New(in.Topology, Assumptions{Start: assumed.Start, Restart: assumed.Restart, UIDs: UIDs(saved)})
+		before = model.Observe(before)
+		assert.NilError(f.t, model.Bring(f.t.Context(), before, planner.Build(before)))
+		_, err := model.Course(f.t.Context(), model.Observe(in), saved.Plan)
+		assert.NilError(f.t, err)
+		after := &fleet{Fleet: model, t: f.t}
+		assert.Equal(f.t, fmt.Sprint(len(after.claimsWhere(hasGrown)), len(after.remade()), model.order, model.Broken()), "5 3 [] []")
+	})
+}
+
+// --new-disks restarts nobody; then one replica after the other gets a disk that fits, and the former one is kept.
+func TestDisksOfAnotherClassOrSmaller(t *testing.T) {
+	t.Parallel()
+	for name, w := range everyDatabase() {
+		for how, to := range map[string]wanted{"class": w.onClass("fast"), "smaller": w.sized("512Mi")} {
+			t.Run(name+"-"+how, func(t *testing.T) {
+				onDisks(t, whileMounted, w, func(f *fleet) { f.movesTo(to, name != "static-etcd" && name != "generic") })
+			})
+		}
+	}
+}
+
+func (f *fleet) movesTo(to wanted, replaceable bool) {
+	before := f.uids()
+	f.isRefused(f.prepare(to, "plain"), "other-disks")
+	assert.Check(f.t, len(f.moveAll(to, "too-early").plan.Refusals) > 0)
+	f.must(f.newDisks(to, "templates"))
+	f.samePods(before)
+	plan := f.prepare(to, "between").plan
+	assert.Check(f.t, plan.Empty() && len(plan.Refusals) == 0 && noted(plan, "quorate replace --all"), "%v %v", plan.Notes, plan.Refusals)
+	c := f.moveAll(to, "replace")
+	if !replaceable {
+		assert.Check(f.t, len(c.plan.Refusals) > 0 && len(c.plan.Steps) == 0)
+		return
+	}
+	f.must(c)
+	f.fitted(to)
+	f.replacedOnce()
+	assert.Check(f.t, f.moveAll(to, "again").plan.Empty())
+}
+
+// replacedOnce checks that one disk is kept of every replica.
+func (f *fleet) replacedOnce() {
+	f.t.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	kept := map[regions.ReplicaID]int{}
+	for _, c := range f.clusters {
+		assert.Check(f.t, len(c.record.Moves) == 0, "%s has on record: %v", c.name, c.record.Moves)
+		for _, disk := range c.keptDisks() {
+			kept[disk.Replica]++
+		}
+	}
+	for _, r := range f.topology.Replicas() {
+		assert.Check(f.t, kept[r.ID] == 1, "%d disks of %s are kept\n%s", kept[r.ID], r.ID, f.tail())
+	}
+}
+
+// A replica that is down loses its disk without a wait, but not while nobody has seen the data of the one before it whole.
+func TestReplaceAllAndAReplicaThatIsDown(t *testing.T) {
+	t.Parallel()
+	w, fast := fiveNodes(), fiveNodes().onClass("fast")
+	t.Run("at first", func(t *testing.T) {
+		onDisks(t, whileMounted, w, func(f *fleet) {
+			f.must(f.newDisks(fast, "templates"))
+			f.spoils(bankIn("east", 0), func(v *volume) { v.damaged = true })
+			f.must(f.moveAll(fast, "replace"))
+			f.fitted(fast)
+			f.replacedOnce()
+		})
+	})
+	t.Run("after a kill", func(t *testing.T) {
+		onDisks(t, whileMounted, w, func(f *fleet) {
+			f.must(f.newDisks(fast, "templates"))
+			f.killedWhen(f.moveAll(fast, "killed"), func() bool {
+				return slices.ContainsFunc(f.clusters["west"].record.Moves, func(m regions.Move) bool { return m.Ended })
+			})
+			f.hang("east/bank-0")
+			f.isRefused(f.moveAll(fast, "again"), "replicas-down")
+		})
+	})
+}
+
+// The answer to a deletion that was refused comes from a cluster that then falls silent: nobody knows whether the StatefulSet is there.
+func TestNoPodEndsWhileItsSetMayStand(t *testing.T) {
+	w := fiveNodes()
+	onDisks(t, whileDetached, w, func(f *fleet) {
+		before, c := f.uids(), f.restartToGrow(w.sized("2Gi"), "restarts")
+		c.fault = func(op string, _ int) fault {
+			if op != "orphan" {
+				return fine
+			}
+			f.after(time.Nanosecond, func() { f.silence("west", true) })
+			f.after(5*time.Second, func() { f.silence("west", false) })
+			return changed
+		}
+		f.fails(c)
+		f.samePods(before)
+	})
+}
+
+// Where the class lets nothing grow, new disks are the way to larger ones, and an apply in between is not refused.
+func TestLargerDisksOfARigidClass(t *testing.T) {
+	w := threeMembers()
+	onDisks(t, whileMounted, w, func(f *fleet) {
+		f.drivers(func(d *driver) { d.admission.rigid = true })
+		f.isRefused(f.prepare(w.sized("2Gi"), "plain"), "cannot-grow")
+		f.must(f.newDisks(w.sized("2Gi"), "templates"))
+		f.must(f.prepare(w.sized("2Gi").at(etcdTwo), "update"))
+		f.must(f.moveAll(w.sized("2Gi").at(etcdTwo), "replace"))
+		f.fitted(w.sized("2Gi").at(etcdTwo))
+		f.replacedOnce()
+	})
+}
