@@ -73,7 +73,7 @@ func grow(pic *picture, d *draft) {
 
 // downOnNode reports whether a replica does not serve although a node has its volumes. A full disk may be why.
 func downOnNode(pic *picture, id regions.ReplicaID) bool {
-	return !pic.serves(id) && Mounted(pic.poolNamed(id).site.state, id)
+	return !pic.serves(id) && Mounted(poolNamed(pic, id).site.state, id)
 }
 
 // toRemount returns the replicas that are restarted unless their file systems have grown by then. One without a pod is among them: its
@@ -81,7 +81,7 @@ func downOnNode(pic *picture, id regions.ReplicaID) bool {
 func toRemount(pic *picture) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, v := range toGrow(pic) {
-		member := v.Replica.Ordinal < pic.poolNamed(v.Replica).members
+		member := v.Replica.Ordinal < poolNamed(pic, v.Replica).members
 		if pic.RestartToGrow && member && !slices.Contains(out, v.Replica) {
 			out = append(out, v.Replica)
 		}
