@@ -13,6 +13,8 @@ type Disk struct {
 	Host string // the name of its replica
 	Used int64
 	Free int64 // up to the limit to which the database fills the disk
+	// Capacity is the size of its file system, and Available what nobody uses of that.
+	Capacity, Available int64
 	// Busy is the part of its processors that the replica uses; nil: not known.
 	Busy *float64
 }
@@ -36,6 +38,7 @@ func ReadDisks(how kustomize.Stores, stdout string) ([]Disk, error) {
 		host, _, _ := strings.Cut(r.text(how.Address), ":")
 		kept := int64(float64(bytes[how.Capacity]) * (1 - how.Full))
 		disk := Disk{Host: host, Used: bytes[how.Used], Free: max(0, bytes[how.Available]-kept)}
+		disk.Capacity, disk.Available = bytes[how.Capacity], bytes[how.Available]
 		if busy, err := strconv.ParseFloat(r.text(how.Busy), 64); err == nil {
 			disk.Busy = &busy
 		}

@@ -19,6 +19,7 @@ type Cluster struct {
 	nameServers
 	accessReviews
 	clusterDNS
+	kubelets
 	// Compare.
 	comparison
 	// Write.
@@ -66,6 +67,7 @@ func clusterOver(c *connection) *Cluster {
 		nameServers:   nameServers,
 		accessReviews: accessReviews{c},
 		clusterDNS:    clusterDNS{c},
+		kubelets:      kubelets{c},
 
 		comparison: comparison,
 

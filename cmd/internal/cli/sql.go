@@ -23,9 +23,10 @@ type sqlCmd struct{ *app }
 
 // sqlOptions are its flags.
 type sqlOptions struct {
-	cluster, statement string
+	cluster, replica, statement string
 	// states: there is a statement, if only an empty one: a script's variable may have been empty.
 	states bool
+	names  bool // the same for a replica
 }
 
 func sqlCommand(a *app) *cobra.Command {
@@ -46,12 +47,13 @@ func sqlCommand(a *app) *cobra.Command {
 			"  quorate client -- put greeting hello",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o.states = cmd.Flags().Changed("execute")
+			o.states, o.names = cmd.Flags().Changed("execute"), cmd.Flags().Changed("replica")
 			return c.work(cmd.Context(), o, args)
 		},
 	}
 	cmd.Flags().StringVarP(&o.statement, "execute", "e", "", "run this `statement`, and end")
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "work in a replica of this `cluster`")
+	cmd.Flags().StringVar(&o.replica, "replica", "", "work in this replica, ready or not: `cluster/pod`")
 	return cmd
 }
 
@@ -70,13 +72,14 @@ func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
 	if err != nil {
 		return err
 	}
-	if o.cluster != "" && !slices.Contains(w.Names(), o.cluster) {
-		return failure.Invalid(noSuchCluster("--cluster", o.cluster, w.Deployment))
+	named, err := o.place(w)
+	if err != nil {
+		return err
 	}
 	if words, err = o.arguments(w, words); err != nil {
 		return err
 	}
-	seat, err := session.FindSeat(ctx, w, o.cluster)
+	seat, err := o.seat(ctx, w, named)
 	if err != nil {
 		return err
 	}
@@ -91,6 +94,31 @@ func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
 		return failure.Advise(failedClient{code}, "its own message stands above")
 	}
 	return err
+}
+
+// place checks where to work, and returns the replica if one is named.
+func (o sqlOptions) place(w *session.Clusters) (regions.ReplicaID, error) {
+	var none regions.ReplicaID
+	names := replicaNames(w.Topology)
+	switch {
+	case o.cluster != "" && !slices.Contains(w.Names(), o.cluster):
+		return none, failure.Invalid(noSuchCluster("--cluster", o.cluster, w.Deployment))
+	case !o.names:
+		return none, nil
+	case o.cluster != "":
+		return none, failure.Invalid(errors.New("--replica names its cluster already: leave out --cluster"))
+	case !slices.Contains(names, o.replica):
+		return none, failure.Advise(failure.Invalid(fmt.Errorf("--replica %s: %s has no replica of that name", regions.InLine(o.replica),
+			w.File)), "name it as `quorate status` does, with its cluster: cluster/pod")
+	}
+	return regions.ParseReplicaID(o.replica)
+}
+
+func (o sqlOptions) seat(ctx context.Context, w *session.Clusters, named regions.ReplicaID) (session.Seat, error) {
+	if o.names {
+		return session.SeatOf(ctx, w, named)
+	}
+	return session.FindSeat(ctx, w, o.cluster)
 }
 
 // arguments returns what the client gets after its own arguments.

@@ -143,3 +143,23 @@ func TestClientInAPipe(t *testing.T) {
 		t.Errorf("a client without a shell and without a command: exit %d\n%s", result.Code, result.Stderr)
 	}
 }
+
+// A command that is about one member runs in that one, also if another one is ready; a name that is wrong runs it in none.
+func TestClientInOneReplica(t *testing.T) {
+	t.Parallel()
+	api := &clientAPI{emptyAPI: emptyAPI{"use1", "us", "v1.34.2"}, ready: "bank-1"}
+	for flags, want := range map[string]int{
+		"--replica=use1/bank-2": ExitClient, "--replica=use1/bank-3": ExitInvalid, "--replica=": ExitInvalid,
+		"--replica=use1/bank-2 --cluster=use1": ExitInvalid,
+	} {
+		call := api.calls(t, "etcd", strings.Fields("client defrag "+flags)...)
+		call.Stdin = strings.NewReader("end\n")
+		result := subprocess.Run(t, call)
+		if result.Code != want {
+			t.Errorf("%s: exit %d, want %d\n%s", flags, result.Code, want, result.Stderr)
+		}
+	}
+	if len(api.ran) != 1 || !strings.HasPrefix(api.ran[0], "bank-2: ") {
+		t.Errorf("it ran %q", api.ran)
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/fullness"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
@@ -23,9 +24,10 @@ func statusCommand(a *app) *cobra.Command {
 		Short: "Show all replicas, who has the lock, and which failures the system survives now",
 		Long: "status asks every cluster, changes nothing, and takes no lock. It begins with one sentence: what matters most now, and\n" +
 			"the command that helps. Then it shows the replicas of each cluster and why one is not ready, whether the name server\n" +
-			"answers their names, who has the lock, and which failures the system survives now. In JSON, `state` has that sentence\n" +
-			"as a code. It exits 17 if a cluster does not answer. With --watch it keeps running: on a terminal it updates in place,\n" +
-			"elsewhere it prints a new block (or a line of JSON) after each change. An interrupt ends it with exit code 0.",
+			"answers their names, who has the lock, and which failures the system survives now, how full the fullest disk is, and\n" +
+			"which volumes are not as the topology says. In JSON, `state` has that sentence as a code. It exits 17 if a cluster does\n" +
+			"not answer. With --watch it keeps running: on a terminal it updates in place, elsewhere it prints a new block (or a line\n" +
+			"of JSON) after each change. An interrupt ends it with exit code 0.",
 		Example: "  quorate status\n" +
 			"  quorate status --watch\n" +
 			"  quorate status --output json",
@@ -66,6 +68,8 @@ func (a statusCmd) status(ctx context.Context) error {
 
 // seen collects what was seen. wrong is the error of clusters that are not the ones on record.
 func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []planner.Observation, wrong error) *view.Status {
+	full := make(chan *fullness.Report, 1)
+	go func(observed []planner.Observation) { full <- session.AskFullness(ctx, w, observed) }(observed)
 	if planner.AsksMembers(w.Input(observed)) {
 		observed = session.AskMembers(ctx, w, observed)
 	}
@@ -76,6 +80,8 @@ func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []pla
 	status.Wanted, status.Removes = planner.SetsDigest(w.Desired), w.Profile.Members.CanRemove()
 	unwell, asked := session.Unwell(ctx, w, observed)
 	status.Unwell, status.Unasked = unwell, !asked
+	status.CompareVolumes(w.Desired)
+	status.Fullness = <-full
 	status.Died = func(run string) bool { return session.Died(a.session, w.Topology.Metadata.Name, run) }
 	return status
 }

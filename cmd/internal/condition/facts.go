@@ -40,6 +40,10 @@ type Facts struct {
 	WayBack   bool   // `quorate rollback` puts back what ran before a run that failed
 	Paused    string // by whom and since when; empty: nobody paused runs
 
+	NoSpace *Advice // the database takes no writes for lack of space
+	Filling *Advice // a disk or the database's quota is nearly full
+	Volumes *Volumes
+
 	Lost         string // what is about to go with its data
 	Ended        string // certificates that have ended, or that replicas do not get
 	Ending       string // certificates that end soon
@@ -108,6 +112,7 @@ const (
 	Adding     Work = "adding-replicas"
 	Shrinking  Work = "removing-replicas"
 	Replacing  Work = "replacing"
+	Resizing   Work = "changing-volumes"
 	Restarting Work = "restarting"
 	Renewing   Work = "renewing-certificates"
 	Evacuating Work = "evacuating"

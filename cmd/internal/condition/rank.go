@@ -12,6 +12,7 @@ const (
 	NotInstalled Code = "not-installed"
 	NoQuorum     Code = "no-quorum"
 	DataGoes     Code = "data-goes"
+	NoSpace      Code = "no-space"
 	Exposed      Code = "exposed"
 	SilentOnes   Code = "silent"
 	Certificates Code = "certificates"
@@ -21,6 +22,8 @@ const (
 	ReplicasDown Code = "replicas-down"
 	EvacuatedOne Code = "evacuated"
 	Attention    Code = "attention"
+	OtherVolumes Code = "volumes"
+	Filling      Code = "filling"
 	UpgradeOpen  Code = "upgrade-open"
 	Paused       Code = "paused"
 	Outdated     Code = "outdated"
@@ -57,6 +60,7 @@ func states() []state {
 		{Code(Removing), Fair, func(f Facts) bool { return f.runs(Removing) }, sayRun},
 		{NoQuorum, Bad, func(f Facts) bool { return f.HasData && !f.Certain.Available() }, sayNoQuorum},
 		{DataGoes, Bad, func(f Facts) bool { return f.Lost != "" }, sayDataGoes},
+		{NoSpace, Bad, func(f Facts) bool { return f.NoSpace != nil }, sayNoSpace},
 		{Exposed, Bad, Facts.exposed, sayExposed},
 		{SilentOnes, Bad, func(f Facts) bool { return len(f.Silent) > 0 }, saySilent},
 		{Certificates, Bad, func(f Facts) bool { return f.Ended != "" }, func(f Facts) (string, string) { return f.Ended, "" }},
@@ -67,10 +71,13 @@ func states() []state {
 		{ReplicasDown, Fair, func(f Facts) bool { return len(f.Down) > 0 }, sayDown},
 		{EvacuatedOne, Fair, func(f Facts) bool { return len(f.Evacuated) > 0 }, sayEvacuated},
 		{Attention, Fair, func(f Facts) bool { return f.Other != "" }, sayOther},
+		{OtherVolumes, Fair, func(f Facts) bool { return f.Volumes != nil && !f.Volumes.Waits }, sayVolumes},
+		{Filling, Fair, func(f Facts) bool { return f.Filling != nil }, sayFilling},
 		{Certificates, Fair, func(f Facts) bool { return f.Ending != "" }, func(f Facts) (string, string) { return f.Ending, "" }},
 		{UpgradeOpen, Fair, func(f Facts) bool { return f.Open != "" }, func(f Facts) (string, string) { return f.Open, "" }},
 		{Paused, Fair, func(f Facts) bool { return f.Paused != "" }, sayPaused},
 		{Outdated, Fair, func(f Facts) bool { return f.Outdated+len(f.Missing) > 0 || f.Ready < f.Wanted }, sayOutdated},
+		{OtherVolumes, Fair, func(f Facts) bool { return f.Volumes != nil }, sayVolumes},
 		{Unseen, Fair, func(f Facts) bool { return f.NotLookedAt != "" }, sayUnseen},
 		{Well, Good, func(Facts) bool { return true }, sayWell},
 	}
@@ -85,7 +92,7 @@ func Codes() []Code {
 			continue
 		}
 		for _, w := range []Work{
-			Installing, Updating, Adding, Shrinking, Replacing, Restarting, Renewing, Evacuating, Restoring, Drilling, Changing,
+			Installing, Updating, Adding, Shrinking, Replacing, Resizing, Restarting, Renewing, Evacuating, Restoring, Drilling, Changing,
 		} {
 			out = append(out, Code(w))
 		}

@@ -203,6 +203,8 @@ func (f Facts) remedy() string {
 		return f.Replace[0].Next
 	case f.Left != nil && f.Left.Moves:
 		return f.Left.next()
+	case f.leftVolumes():
+		return f.Volumes.Next
 	case f.WayBack:
 		return "`quorate rollback` puts back what ran before; or mend the cause, then " + f.Left.next()
 	case f.Left != nil:

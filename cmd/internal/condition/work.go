@@ -15,6 +15,7 @@ func workWords() map[Work][2]string {
 		Adding:     {"Adding replicas", "The addition of replicas"},
 		Shrinking:  {"Removing replicas", "The removal of replicas"},
 		Replacing:  {"Replacing{about}", "The replacement{about}"},
+		Resizing:   {"Changing the volumes", "The change of the volumes"},
 		Restarting: {"Restarting{about}", "The restart{about}"},
 		Renewing:   {"Giving the replicas certificates", "The change of certificates"},
 		Evacuating: {"Emptying{about}", "The evacuation{about}"},
@@ -79,6 +80,9 @@ func sayLeft(f Facts) (what, next string) {
 	}
 	if text += r.far(", with "); len(f.Down) > 0 {
 		text += "; " + f.down()
+	}
+	if f.leftVolumes() { // a rollback would leave them as they are
+		return text + "; " + f.Volumes.What, f.Volumes.Next
 	}
 	if f.WayBack {
 		return text, f.remedy()

@@ -66,6 +66,19 @@ func FindSeat(ctx context.Context, w *Clusters, cluster string) (Seat, error) {
 	return Seat{}, failure.Advise(problems.ErrorOrNil(), "see `quorate status`")
 }
 
+// SeatOf returns one replica, whether it is ready or not.
+func SeatOf(ctx context.Context, w *Clusters, id regions.ReplicaID) (Seat, error) {
+	c, scope := w.at(id.Cluster)
+	pod, _, err := c.ReadPod(ctx, scope.Namespace, id.Pod())
+	switch {
+	case mayNotAsk(err):
+		return Seat{ID: id, Profile: w.Profile}, nil
+	case err != nil:
+		return Seat{}, failure.Advise(err, "see `quorate status`")
+	}
+	return Seat{ID: id, Profile: planner.CommandsIn(w.Topology, w.Profile, pod)}, nil
+}
+
 // seatIn returns the first ready replica of a cluster.
 func (w *Clusters) seatIn(ctx context.Context, name string) (Seat, error) {
 	c, scope := w.at(name)

@@ -39,6 +39,7 @@ type Clusters struct {
 	replication replication
 	authority   issuing.Authority
 	leavers     leavers
+	kubelets    sync.Map // what they said, by cluster and node
 }
 
 // Looking says how the clusters are looked at.

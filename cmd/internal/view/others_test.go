@@ -14,6 +14,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/cmd/internal/fullness"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
@@ -190,6 +191,31 @@ func TestNobodyElseBeginsALine(t *testing.T) {
 	if tried < 200 {
 		t.Errorf("only %d places were tried", tried)
 	}
+}
+
+// Nor can what a driver, a kubelet or the database says about disks.
+func TestNobodyElseBeginsALineAboutDisks(t *testing.T) {
+	t.Parallel()
+	in := upgrade(t)
+	state := &in.Observed[0].State
+	state.Claims[0].Capacity, state.Claims[0].Resize = "1Mi", regions.Resize{Stage: regions.ResizeInfeasible, Answer: "no"}
+	pod := state.Pods[0]
+	heard := []fullness.Heard{{State: *state, Nodes: map[string]fullness.Node{pod.Node: {Problem: "none"}}}}
+	shown := 0
+	show := func(at string) {
+		status := view.NewStatus(in.Topology, in.Observed, in.Now)
+		status.CompareVolumes(in.Desired)
+		status.Fullness = fullness.Of(in.Topology, in.Profile.Hooks, heard, nil)
+		status.Fullness.Disks = []fullness.Figure{{ID: pod.ID, Claim: state.Claims[0].Name, Percent: 90}}
+		var out bytes.Buffer
+		status.Text(&out, view.Style{})
+		stays(t, at, out.String())
+		shown += min(1, strings.Count(out.String(), "FORGED"))
+	}
+	words{map[string]bool{}, show}.in("claim", reflect.ValueOf(&state.Claims[0]).Elem())
+	words{map[string]bool{}, show}.in("problem", reflect.ValueOf(&heard[0].DatabaseProblem).Elem())
+	words{map[string]bool{}, show}.in("nodes", reflect.ValueOf(&heard[0].Nodes).Elem())
+	assert.Assert(t, shown >= 6, "forged words were shown in only %d places", shown)
 }
 
 // A value that is longer than a comment may be is cut, so that there is room for the plan.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/cmd/internal/fullness"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -38,6 +39,9 @@ type Status struct {
 	// Moves are the replicas that are half in or half out, and Replace those that come back only as new members.
 	Moves   []MoveStatus  `json:"moves,omitempty"`
 	Replace []Replacement `json:"replace,omitempty"`
+	// Fullness is left out while there is no database. Volumes are those that are not as the topology says.
+	Fullness *fullness.Report `json:"fullness,omitempty"`
+	Volumes  []VolumeStatus   `json:"volumes,omitempty"`
 	// Certificates is about the first of the replicas' certificates to end. It is left out if there are none to report.
 	Certificates *CertificateStatus `json:"certificates,omitempty"`
 	Zone         string             `json:"zone"`
@@ -117,7 +121,9 @@ type PoolStatus struct {
 	Partition int             `json:"partition"`
 	Hold      string          `json:"hold"` // held | updating | not held | released | gone | not installed
 	Members   []ReplicaStatus `json:"members"`
-	byHand    bool            // somebody else has set its number of replicas
+	// OtherVolumes: its volumeClaimTemplates have another size or class than the topology says.
+	OtherVolumes bool `json:"other_volumes,omitempty"`
+	byHand       bool // somebody else has set its number of replicas
 }
 
 // ReplicaStatus is one replica.

@@ -49,6 +49,8 @@ func (s *Status) facts() condition.Facts {
 	if restorable := s.Restorable(); len(restorable) > 0 {
 		f.Restorations = planner.BringBack(restorable)
 	}
+	f.Volumes = shelf{s}.facts()
+	f.NoSpace, f.Filling = gauge{s}.facts()
 	f.Run, f.Left = s.runs(f)
 	f.Other = s.other(f)
 	return f

@@ -70,7 +70,7 @@ func (s *Status) left(f condition.Facts, last regions.KnownRun) *condition.Run {
 		}
 	}
 	unfinished := !f.HasData && !f.Nothing && len(f.Silent) == 0
-	if how == "" && !unfinished || !unfinished && !s.halfDone(f, last.ID) {
+	if how == "" && !unfinished || !unfinished && !s.halfDone(f, last.ID) && !(shelf{s}).leftBy(last.ID) {
 		return nil
 	}
 	out := s.run(f, last)
@@ -123,6 +123,8 @@ func (s *Status) run(f condition.Facts, r regions.KnownRun) *condition.Run {
 	case condition.Updating:
 		out.Total = f.Wanted
 		out.Done = s.since(out, updatedTo(changes))
+	case condition.Resizing:
+		out.Done, out.Total = shelf{s}.fitting(), f.Wanted
 	case condition.Restarting:
 		if seen := s.restarting(); seen != nil {
 			out.Where, out.Done, out.Total, out.Next = seen.Where, seen.Done, seen.Total, seen.Next

@@ -95,6 +95,7 @@ func stateScenes() map[string]stateScene {
 	maps.Copy(out, workScenes())
 	maps.Copy(out, memberScenes())
 	maps.Copy(out, moveScenes())
+	maps.Copy(out, diskScenes())
 	return out
 }
 

@@ -12,6 +12,7 @@ import (
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/cmd/internal/fullness"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -27,6 +28,8 @@ type scene struct {
 	unasked  bool
 	unwell   []string
 	wanted   string
+	desired  map[string][]map[string]any
+	fullness *fullness.Report
 }
 
 func newScene(t *testing.T) *scene {
@@ -145,6 +148,8 @@ func (s *scene) status() *Status {
 	out := NewStatus(s.topology, s.observed, s.now)
 	out.WayOut, out.Wrong, out.Authority = s.wayOut, s.wrong, "name server 10.0.0.53:53"
 	out.Unwell, out.Wanted, out.Removes = s.unwell, s.wanted, true
+	out.Fullness = s.fullness
+	out.CompareVolumes(s.desired)
 	if !s.unasked {
 		out.AskNames(func(string) ([]string, error) { return []string{"10.0.0.1"}, nil })
 	}

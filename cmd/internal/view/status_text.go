@@ -27,6 +27,8 @@ func (s *Status) Text(w io.Writer, style Style) {
 			style.text(w, line, 2)
 		}
 	}
+	shelf{s}.summary(w, style)
+	gauge{s}.text(w, style)
 	style.text(w, style.paint(faint, s.Authority), 2)
 }
 
@@ -38,7 +40,7 @@ func (s *Status) more(style Style) []string {
 	}
 	out = append(out, style.paint(yellow, planner.SharedNamesWarning(s.SharedNames)))
 	for _, problem := range s.Unwell {
-		if problem = regions.OneLine(problem); !strings.Contains(s.Sentence, problem) {
+		if problem = regions.OneLine(problem); !strings.Contains(s.Sentence, problem) && !(gauge{s}).explains(problem) {
 			out = append(out, style.paint(yellow, problem))
 		}
 	}
@@ -114,6 +116,7 @@ func (s *Status) poolsText(w io.Writer, style Style, c ClusterStatus) {
 				style.text(w, "    "+style.paint(red, m.ID.Pod()+": "+m.DiskGoes+"; `quorate plan` says what to do"), 6)
 			}
 		}
+		shelf{s}.poolText(w, style, c.Name, p)
 	}
 }
 

@@ -72,6 +72,7 @@ func byChange() map[regions.ChangeKind]condition.Work {
 		regions.ChangeVersion:      condition.Updating,
 		regions.ChangeResources:    condition.Updating,
 		regions.ChangeQuota:        condition.Updating,
+		regions.ChangeStorage:      condition.Resizing,
 		regions.ChangePods:         condition.Updating,
 		regions.ChangeReplicas:     condition.Adding,
 		regions.ChangeCertificates: condition.Renewing,

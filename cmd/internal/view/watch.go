@@ -13,7 +13,7 @@ import (
 )
 
 // Watching shows a status again and again: on a terminal in place, elsewhere as a new block or a line of JSON whenever anything
-// except the time has changed.
+// has changed except the time, and sizes by less than a percent.
 type Watching struct {
 	out     io.Writer
 	style   Style
@@ -41,7 +41,7 @@ func (w *Watching) Show(s *Status) error {
 		return nil
 	}
 	calm := *s
-	calm.still = true
+	calm.still, calm.Fullness = true, s.Fullness.Roughly()
 	text, err := w.render(&calm)
 	if err != nil || text == w.last {
 		return err

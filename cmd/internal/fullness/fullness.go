@@ -1,0 +1,198 @@
+// Package fullness says how full the disks of a deployment are, and how near its data is to the database's own limit. It gets what each
+// cluster answered, and believes each only about its own replicas.
+package fullness
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// Urgent is the percentage from which on somebody should make room.
+const Urgent = 80
+
+// Heard is what was answered in one cluster.
+type Heard struct {
+	State regions.ClusterState
+	// Disks and Members are what the database said there. DatabaseProblem says why it did not.
+	Disks           []answers.Disk
+	Members         []answers.Space
+	DatabaseProblem string
+	Nodes           map[string]Node // by name
+}
+
+// Node is what the kubelet of one node said: figures by the names of claims, or why there are none.
+type Node struct {
+	Claims  map[string]regions.VolumeUse
+	Problem string
+}
+
+// Report is how full everything is.
+type Report struct {
+	Disks  []Figure `json:"disks,omitempty"`  // the fullest first
+	Quotas []Figure `json:"quotas,omitempty"` // the same
+	// Alarm is the database's name for it if it takes no writes for lack of space, as most of the clusters say in which it answered.
+	Alarm   string    `json:"alarm,omitempty"`
+	Unknown []Unknown `json:"unknown,omitempty"`
+	// Way is what to do about the alarm, or about data that is near its quota.
+	Way *Way `json:"way,omitempty"`
+}
+
+// Figure is how much of its disk or of its quota a replica has used. Sizes are in bytes.
+type Figure struct {
+	ID      regions.ReplicaID `json:"id"`
+	Claim   string            `json:"claim,omitempty"` // set if the figure is a kubelet's, and not the database's
+	Used    int64             `json:"used_bytes"`
+	Of      int64             `json:"of_bytes"`
+	Percent int               `json:"percent"` // rounded down
+	// InUse is the part of a used quota that defragmentation would not give back.
+	InUse int64 `json:"in_use_bytes,omitempty"`
+}
+
+// Unknown are replicas of which a figure is missing for the same reason.
+type Unknown struct {
+	What     string              `json:"what"` // OfDisk or OfQuota
+	Replicas []regions.ReplicaID `json:"replicas"`
+	Why      string              `json:"why"`
+}
+
+// What a figure is about.
+const (
+	OfDisk  = "disk"
+	OfQuota = "quota"
+)
+
+// Of makes the report. silent are the clusters that did not answer. It is nil if there is no replica to speak of.
+func Of(t *regions.Topology, hooks kustomize.Hooks, heard []Heard, silent []string) *Report {
+	r := &Report{}
+	var all []regions.ReplicaID
+	var words []answers.Space // one of each cluster in which the database answered
+	for _, h := range heard {
+		hosts := planner.HostsNow(t, h.State)
+		var own []answers.Space
+		for _, pod := range h.State.Pods {
+			all = append(all, pod.ID)
+			host := cmp.Or(hosts[pod.ID], planner.Host(t, pod.ID))
+			r.addDisks(h, pod, host, hooks.Stores != nil)
+			if hooks.Space != nil {
+				own = append(own, r.addQuota(h, pod.ID, host)...)
+			}
+		}
+		if len(own) > 0 {
+			words = append(words, own[max(0, slices.IndexFunc(own, alarmed))])
+		}
+	}
+	all = append(all, r.addSilent(t, silent, hooks.Space != nil)...)
+	if len(all) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(r.Disks, fuller)
+	slices.SortStableFunc(r.Quotas, fuller)
+	if hooks.Space != nil {
+		r.advise(hooks.Space.WayOut, all, words)
+	}
+	return r
+}
+
+func alarmed(m answers.Space) bool { return m.Alarm }
+
+func fuller(a, b Figure) int {
+	return cmp.Compare(float64(b.Used)/float64(b.Of), float64(a.Used)/float64(a.Of))
+}
+
+// percent is at most 999, whatever somebody answers.
+func percent(part, of int64) int { return int(min(999, 100*float64(part)/float64(of))) }
+
+// addDisks adds the figures of one replica, or why there are none. tells: the database has figures of its own.
+func (r *Report) addDisks(h Heard, pod regions.PodState, host string, tells bool) {
+	before := len(r.Disks)
+	add := func(claim string, use regions.VolumeUse) {
+		if used := use.Capacity - use.Available; use.Capacity > 0 && use.Available >= 0 && used >= 0 {
+			r.Disks = append(r.Disks, Figure{ID: pod.ID, Claim: claim, Used: used, Of: use.Capacity, Percent: percent(used, use.Capacity)})
+		}
+	}
+	for _, disk := range h.Disks {
+		if disk.Host == host {
+			add("", regions.VolumeUse{Capacity: disk.Capacity, Available: disk.Available})
+		}
+	}
+	node := h.Nodes[pod.Node]
+	for _, claim := range slices.Sorted(maps.Keys(node.Claims)) {
+		known := slices.ContainsFunc(h.State.Claims, func(c regions.ClaimState) bool { return c.Name == claim })
+		if known && strings.HasSuffix(claim, "-"+pod.ID.Pod()) {
+			add(claim, node.Claims[claim])
+		}
+	}
+	if len(r.Disks) > before {
+		return
+	}
+	why := cmp.Or(node.Problem, "the kubelets have no figures for these volumes")
+	if pod.Phase != "Running" {
+		why = "no pod runs there"
+	}
+	if tells {
+		why = cmp.Or(h.DatabaseProblem, unlisted) + ", and " + why
+	}
+	r.miss(OfDisk, pod.ID, why)
+}
+
+const unlisted = "the database has no figures"
+
+// addQuota adds the figure of one member, or why there is none. It returns what the member said, if it did.
+func (r *Report) addQuota(h Heard, id regions.ReplicaID, host string) []answers.Space {
+	at := slices.IndexFunc(h.Members, func(m answers.Space) bool { return m.Host == host })
+	if at < 0 {
+		r.miss(OfQuota, id, cmp.Or(h.DatabaseProblem, unlisted))
+		return nil
+	}
+	if m := h.Members[at]; m.Quota > 0 {
+		r.Quotas = append(r.Quotas, Figure{ID: id, Used: m.Size, Of: m.Quota, Percent: percent(m.Size, m.Quota), InUse: m.InUse})
+	} else {
+		r.miss(OfQuota, id, "the database does not say what its quota is")
+	}
+	return h.Members[at : at+1]
+}
+
+// addSilent notes and returns the replicas of clusters that did not answer.
+func (r *Report) addSilent(t *regions.Topology, silent []string, quotas bool) []regions.ReplicaID {
+	const why = "the cluster does not answer"
+	var out []regions.ReplicaID
+	for _, replica := range t.Replicas() {
+		if !slices.Contains(silent, replica.ID.Cluster) {
+			continue
+		}
+		out = append(out, replica.ID)
+		if r.miss(OfDisk, replica.ID, why); quotas {
+			r.miss(OfQuota, replica.ID, why)
+		}
+	}
+	return out
+}
+
+func (r *Report) miss(what string, id regions.ReplicaID, why string) {
+	at := slices.IndexFunc(r.Unknown, func(u Unknown) bool { return u.What == what && u.Why == why })
+	if at < 0 {
+		at, r.Unknown = len(r.Unknown), append(r.Unknown, Unknown{What: what, Why: why})
+	}
+	r.Unknown[at].Replicas = append(r.Unknown[at].Replicas, id)
+}
+
+// Roughly returns the report without what changes with every write: of the figures only the highest percentages are left.
+func (r *Report) Roughly() *Report {
+	if r == nil {
+		return nil
+	}
+	out := *r
+	for _, figures := range []*[]Figure{&out.Disks, &out.Quotas} {
+		if len(*figures) > 0 {
+			*figures = []Figure{{Percent: (*figures)[0].Percent}}
+		}
+	}
+	return &out
+}

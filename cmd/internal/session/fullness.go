@@ -1,0 +1,156 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube"
+)
+
+const (
+	// kubeletPatience is how long all kubelets of a cluster together may take, and kubeletsAtOnce how many are asked at a time.
+	kubeletPatience = 2 * time.Second
+	kubeletsAtOnce  = 16
+	// kubeletAge is how long an answer, or the lack of one, counts for a command that keeps looking. Kubelets measure no more often
+	// (--volume-stats-agg-period).
+	kubeletAge = time.Minute
+)
+
+type kubeletAnswer struct {
+	fullness.Node
+	at time.Time
+}
+
+// AskFullness asks the database in every cluster, and the kubelets where that is allowed, how full the disks are. All are asked at once.
+func AskFullness(ctx context.Context, w *Clusters, observed []planner.Observation) *fullness.Report {
+	states, hooks := planner.States(observed), w.Input(observed).Commands().Hooks
+	if !regions.HoldsData(w.Topology, states) {
+		return nil
+	}
+	heard := make([]fullness.Heard, len(states))
+	var group sync.WaitGroup
+	for i, state := range states {
+		heard[i].State = state
+		group.Go(func() { heard[i].Nodes = askKubelets(ctx, w, state) })
+		group.Go(func() {
+			if err := askSizes(ctx, w, hooks, &heard[i]); err != nil {
+				heard[i].DatabaseProblem = err.Error()
+			}
+		})
+	}
+	group.Wait()
+	var silent []string
+	for _, o := range observed {
+		if _, evacuated := planner.EvacuationOf(o.Cluster, observed, w.Now()); o.Unreachable != "" && !evacuated {
+			silent = append(silent, o.Cluster)
+		}
+	}
+	return fullness.Of(w.Topology, hooks, heard, silent)
+}
+
+// askSizes asks a replica of one cluster for the figures that the database has.
+func askSizes(ctx context.Context, w *Clusters, hooks kustomize.Hooks, into *fullness.Heard) error {
+	var disksErr, membersErr error
+	if how := hooks.Stores; how != nil {
+		disksErr = askFigures(ctx, w, into.State, how.Show, func(stdout string) (err error) {
+			into.Disks, err = answers.ReadDisks(*how, stdout)
+			return err
+		})
+	}
+	if how := hooks.Space; how != nil {
+		membersErr = askFigures(ctx, w, into.State, how.Show, func(stdout string) (err error) {
+			into.Members, err = answers.ReadSpace(*how, stdout)
+			return err
+		})
+	}
+	return errors.Join(disksErr, membersErr)
+}
+
+// askFigures reads what a command prints, even if it fails: it may have left out only members that are down. The error is the same in
+// all clusters that have the same trouble.
+func askFigures(ctx context.Context, w *Clusters, state regions.ClusterState, hook kustomize.Hook, read func(string) error) error {
+	up := slices.IndexFunc(state.Pods, regions.PodState.Up)
+	if up < 0 {
+		return errors.New("no replica is ready to be asked")
+	}
+	stdout, err := w.askDatabase(ctx, state.Pods[up].ID, hook)
+	switch {
+	case mayNotAsk(err):
+		return errors.New("the database may not be asked (pods/exec)")
+	case err != nil && strings.TrimSpace(stdout) == "":
+		w.Log.DebugContext(ctx, "the database did not say how full it is", "cluster", state.Cluster, "err", err)
+		return errors.New("the database does not answer")
+	}
+	if err := read(stdout); err != nil {
+		return fmt.Errorf("the database was not understood: %w", err)
+	}
+	return nil
+}
+
+// askKubelets asks each node once on which a replica runs. After a refusal no more are asked.
+func askKubelets(ctx context.Context, w *Clusters, state regions.ClusterState) map[string]fullness.Node {
+	ctx, cancel := context.WithTimeout(ctx, kubeletPatience)
+	defer cancel()
+	var nodes []string
+	for _, pod := range state.Pods {
+		if pod.Phase == "Running" && !slices.Contains(nodes, pod.Node) {
+			nodes = append(nodes, pod.Node)
+		}
+	}
+	said, now := make([]fullness.Node, len(nodes)), w.Now()
+	var denied atomic.Bool
+	var group errgroup.Group
+	group.SetLimit(kubeletsAtOnce)
+	for i, node := range nodes {
+		group.Go(func() error {
+			key := [2]string{state.Cluster, node}
+			stored, _ := w.kubelets.Load(key)
+			answer, known := stored.(kubeletAnswer)
+			if !known || now.Sub(answer.at) >= kubeletAge {
+				answer = kubeletAnswer{askKubelet(ctx, w, state, node, &denied), now}
+				w.kubelets.Store(key, answer)
+			}
+			said[i] = answer.Node
+			return nil
+		})
+	}
+	_ = group.Wait() // none fails
+	out := map[string]fullness.Node{}
+	for i, node := range nodes {
+		out[node] = said[i]
+	}
+	return out
+}
+
+func askKubelet(ctx context.Context, w *Clusters, state regions.ClusterState, node string, denied *atomic.Bool) fullness.Node {
+	switch {
+	case denied.Load():
+		return fullness.Node{Problem: kube.ErrKubeletsDenied.Error()}
+	case slices.ContainsFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == node && !n.Ready }):
+		return fullness.Node{Problem: "the node is not ready"}
+	}
+	c, scope := w.at(state.Cluster)
+	claims, err := c.VolumeUse(ctx, node, scope.Namespace)
+	switch {
+	case err == nil:
+		return fullness.Node{Claims: claims}
+	case errors.Is(err, kube.ErrKubeletsDenied):
+		denied.Store(true)
+	case ctx.Err() != nil:
+		return fullness.Node{Problem: "a kubelet did not answer within " + kubeletPatience.String()}
+	}
+	return fullness.Node{Problem: err.Error()}
+}

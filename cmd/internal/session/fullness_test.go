@@ -1,0 +1,103 @@
+package session
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// summaryText has the fields of a kubelet's answer that matter (k8s.io/kubelet/pkg/apis/stats/v1alpha1), and a claim of the same name
+// in another namespace.
+const summaryText = `{"node":{"nodeName":"n0"},"pods":[
+ {"volume":[{"name":"tmp","capacityBytes":10,"availableBytes":0},
+  {"name":"data","capacityBytes":1000,"availableBytes":150,"usedBytes":800,"pvcRef":{"name":"data-bank-1","namespace":"bank"}},
+  {"name":"raw","pvcRef":{"name":"data-bank-0","namespace":"bank"}}]},
+ {"volume":[{"name":"data","capacityBytes":1000,"availableBytes":0,"pvcRef":{"name":"data-bank-1","namespace":"other"}}]}]}`
+
+// withKubelets returns one cluster with two running replicas on each of so many nodes, in which no command may be run.
+func withKubelets(t *testing.T, nodes int, kubelet http.HandlerFunc) (*Clusters, []planner.Observation, *atomic.Int64) {
+	t.Helper()
+	var asked atomic.Int64
+	pods := podsOf(t, nil).Config.Handler
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/exec") {
+			pods.ServeHTTP(w, r)
+			return
+		}
+		asked.Add(1)
+		kubelet(w, r)
+	}))
+	t.Cleanup(server.Close)
+	state := regions.ClusterState{Cluster: "one"}
+	state.Record.Database.ClusterID = "known"
+	for n := range 2 * nodes {
+		id := regions.ReplicaID{Cluster: "one", Pool: "bank", Ordinal: n}
+		state.Pods = append(state.Pods, regions.PodState{ID: id, Phase: "Running", Ready: true, Node: fmt.Sprint("n", n/2)})
+		state.Claims = append(state.Claims, regions.ClaimState{Name: "data-" + id.Pod()})
+	}
+	return clustersAt(t, server), []planner.Observation{{Cluster: "one", State: state}}, &asked
+}
+
+func TestEachKubeletIsAskedOnce(t *testing.T) {
+	t.Parallel()
+	w, observed, asked := withKubelets(t, 3, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/api/v1/nodes/n0/proxy/stats/summary" {
+			w.Header().Set("Retry-After", "0")
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		_, _ = io.WriteString(w, summaryText)
+	})
+	observed[0].State.Nodes = []regions.NodeState{{Name: "n0", Ready: true}, {Name: "n2"}}
+	now := time.Now()
+	w.Now = func() time.Time { return now }
+	for _, look := range []struct {
+		after time.Duration
+		asked int64
+	}{{0, 2}, {time.Second, 2}, {kubeletAge, 4}} {
+		now = now.Add(look.after)
+		assert.DeepEqual(t, AskFullness(t.Context(), w, observed).Disks, []fullness.Figure{
+			{ID: observed[0].State.Pods[1].ID, Claim: "data-bank-1", Used: 850, Of: 1000, Percent: 85},
+		})
+		assert.Equal(t, asked.Load(), look.asked)
+	}
+}
+
+func TestWithoutRightsNothingIsKnown(t *testing.T) {
+	t.Parallel()
+	w, observed, asked := withKubelets(t, 100, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
+	r := AskFullness(t.Context(), w, observed)
+	assert.Assert(t, len(r.Disks) == 0 && len(r.Unknown) == 1 && len(r.Unknown[0].Replicas) == 200, "%+v", r)
+	assert.Assert(t, strings.Contains(r.Unknown[0].Why, "pods/exec") && strings.Contains(r.Unknown[0].Why, "nodes/proxy"), r.Unknown[0].Why)
+	assert.Assert(t, asked.Load() <= kubeletsAtOnce, asked.Load())
+}
+
+// What a node answers holds nobody up, and leads nowhere else.
+func TestKubeletsThatAnswerBadly(t *testing.T) {
+	t.Parallel()
+	for name, kubelet := range map[string]http.HandlerFunc{
+		"never": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+		"too much": func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, strings.Repeat(" ", 8<<20)+summaryText)
+		},
+		"no JSON":  func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") },
+		"redirect": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/elsewhere", http.StatusFound) },
+	} {
+		w, observed, asked := withKubelets(t, 1, kubelet)
+		began := time.Now()
+		r := AskFullness(t.Context(), w, observed)
+		assert.Check(t, len(r.Disks) == 0 && len(r.Unknown) == 1 && asked.Load() == 1, "%s: %+v", name, r)
+		assert.Check(t, time.Since(began) < 4*kubeletPatience, name)
+	}
+}
