@@ -58,7 +58,7 @@ func (r Room) refuseData(d *draft, leaving []string, who stayers) {
 			Code: "no-room",
 			Message: fmt.Sprintf("the database would copy %s to %s, and their disks have room for %s", gigabytes(missing), who.place,
 				gigabytes(free)),
-			Hint: "give them larger disks first, or " + who.instead,
+			Hint: "give them larger disks first (storage.size, `quorate apply`), or " + who.instead,
 		})
 	}
 }

@@ -95,7 +95,7 @@ func (j *judge) class(check, name string, size int64) {
 	}
 	if !c.Expandable {
 		j.say(Warning, check, c.Name+" ("+c.Provisioner+") does not let volumes grow",
-			"use a class with allowVolumeExpansion if the data may need larger volumes later")
+			"use a class with allowVolumeExpansion if the data may grow: else a larger storage.size means `quorate replace --all`")
 	}
 	slow, faster := regions.SlowDisk(c.Disk, size)
 	if slow != "" {
