@@ -91,7 +91,9 @@ func TestStagesOfAResize(t *testing.T) {
 		"an event alone": {
 			"", "", claimConditions{begun}, warning(9, "claim", failed, saysOffline), at(regions.ResizeInUse, 9, saysOffline),
 		},
-		"azure":              {"", "", claimConditions{begun}, warning(9, "claim", failed, saysAzure), at(regions.ResizeInUse, 9, saysAzure)},
+		"azure": {
+			"", "", claimConditions{begun}, warning(9, "claim", failed, saysAzure), at(regions.ResizeInUse, 9, saysAzure),
+		},
 		"before the request": {working, "2Gi", claimConditions{begun}, warning(7, "claim", failed, saysNoRoom), regions.Resize{}},
 		"of another claim":   {working, "2Gi", claimConditions{begun}, warning(9, "former", failed, saysNoRoom), regions.Resize{}},
 		"another warning":    {working, "2Gi", claimConditions{begun}, warning(9, "claim", "ClaimMisbound", saysNoRoom), regions.Resize{}},
@@ -124,7 +126,7 @@ func TestWhoAppliesASet(t *testing.T) {
 		{metav1.ObjectMeta{Annotations: map[string]string{"argocd.argoproj.io/tracking-id": "x"}}, "Argo CD"},
 		{metav1.ObjectMeta{Labels: map[string]string{"kustomize.toolkit.fluxcd.io/name": "x"}}, "Flux"},
 		{metav1.ObjectMeta{ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "argocd-controller"}, {Manager: "quorate"}}}, "Argo CD"},
-		{metav1.ObjectMeta{ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "kubectl"}}, Labels: map[string]string{instanceLabel: "x"}}, ""},
+		{metav1.ObjectMeta{Labels: map[string]string{instanceLabel: "x"}}, ""},
 	} {
 		assert.Equal(t, setState(&appsv1.StatefulSet{ObjectMeta: c.meta}, nil).AppliedBy, c.want)
 	}

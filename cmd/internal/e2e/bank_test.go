@@ -38,6 +38,7 @@ type settings struct {
 	PodSecurity                            string // empty: pods run as the user of their image
 	TLS, Issuer                            string // tls.mode; empty: the default
 	Storage                                string // of each replica; empty: 1Gi
+	Class                                  string // of that storage; empty: standard
 	Rollout                                string // more of spec.rollout, a line each; empty: nothing
 	PodRanges                              bool   // the clusters say which addresses their pods have, as the sandbox chooses them
 	Replicas                               map[string]int
@@ -49,7 +50,7 @@ metadata: {name: {{.Name}}}
 spec:
   profile: cockroachdb
   image: cockroachdb/cockroach:{{.Image}}
-  storage: {size: {{or .Storage "1Gi"}}, className: standard}
+  storage: {size: {{or .Storage "1Gi"}}, className: {{or .Class "standard"}}}
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {cpu: 100m, memory: 64Mi}

@@ -56,7 +56,7 @@ func fell(recorded *podwatch.Recorder) []string {
 }
 
 // StatefulSets that people delete around their pods, as to grow the disks, are made anew around them in any number of
-// clusters: no replica goes away, new volumes have the new size, and the next upgrade takes them one at a time.
+// clusters: no replica goes away, all volumes get the new size, and the next upgrade takes them one at a time.
 func TestSetsDeletedAroundTheirPods(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, sandbox(t, "gate-on"), "orphans")
@@ -81,9 +81,7 @@ func TestSetsDeletedAroundTheirPods(t *testing.T) {
 	recorded = podwatch.Record(t, b.sandbox.clients, "orphans")
 	entries := len(b.journals())
 	b.write(func(s *settings) { s.Image, s.Storage = "v25.4.1", "2Gi" })
-	b.expect(12, "plan") // the other two sets cannot have larger volumes yet
-	b.deletesSet("use1", metav1.DeletePropagationOrphan)
-	b.deletesSet("euw1", metav1.DeletePropagationOrphan)
+	b.deletesSet("euw1", metav1.DeletePropagationOrphan) // that of use1 is left to the run
 	b.apply()
 	recorded.Close()
 	assert.Equal(t, len(recorded.Judge(t, b.journals()[entries:])), 6)
@@ -91,4 +89,5 @@ func TestSetsDeletedAroundTheirPods(t *testing.T) {
 	b.expectEmpty()
 	size := b.statefulSet("use1").Spec.VolumeClaimTemplates[0].Spec.Resources.Requests[corev1.ResourceStorage]
 	assert.Equal(t, size.String(), "2Gi")
+	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"2Gi of 2Gi": 6})
 }

@@ -4,7 +4,7 @@ stages:
   - {stage: test-unit, share: 350, took: 457, processor: 847, compiling: 507}
   - {stage: generate-check, share: 0, took: 8, processor: 10, compiling: 6}
   - {stage: test-lock, share: 0, took: 23, processor: 22, compiling: 0}
-  - {stage: test-integration, share: 1140, took: 1143, processor: 2052, compiling: 909}
+  - {stage: test-integration, share: 1180, took: 1143, processor: 2052, compiling: 909}
   - {stage: test-names, share: 120, took: 85, processor: 73, compiling: 6}
   - {stage: test-browser, share: 60, took: 61, processor: 56, compiling: 2}
   - {stage: test-containers, share: 1600, took: 683, processor: 1342, compiling: 179}
@@ -18,6 +18,7 @@ tests:
   - {test: cmd/sandbox.TestSandbox, stage: test-integration, took: 64, processor: 66, why: "all other tests rely on the sandbox, also after a crash"}
   - {test: planner/fleet.TestCrashAtEveryWrite, stage: test-unit, took: 60, processor: 56, why: "a run that was killed at any write is ended by the same command"}
   - {test: cmd/internal/e2e.TestDestroy, stage: test-integration, took: 139, processor: 46, why: "nothing is left of a deployment, and with its data kept the same database comes back"}
+  - {test: cmd/internal/e2e.TestDisksGrow, stage: test-integration, took: 134, processor: 44, why: "nine volumes grow by the rules of real API servers, whatever their drivers do and wherever the run is killed"}
   - {test: cmd/internal/e2e.TestExactlyThePrintedRights, stage: test-integration, took: 130, processor: 43, why: "each right that quorate asks for is needed, and no other"}
   - {test: cmd/internal/e2e.TestRollback, stage: test-integration, took: 127, processor: 42, why: "a failed upgrade is taken back"}
   - {test: cmd/internal/e2e.TestScripts, stage: test-integration, took: 121, processor: 41, why: "the commands that need clusters, as people type them"}

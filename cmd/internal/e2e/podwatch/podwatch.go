@@ -177,7 +177,7 @@ func (r *Recorder) Judge(t testing.TB, entries []journal.Entry) []string {
 			continue
 		}
 		target, isMove := moveTarget(e.Step)
-		if !isMove {
+		if !isMove || r.bringsBack(e, target) {
 			continue
 		}
 		order, left[target] = append(order, target), left[target] || e.Kind == "shrink"
@@ -200,6 +200,13 @@ func (r *Recorder) Judge(t testing.TB, entries []journal.Entry) []string {
 		}
 	}
 	return slices.Compact(order) // moving leadership away first is an intent of its own
+}
+
+// bringsBack recognises what a remount intends while its replica is down: the StatefulSet that it has made anew gets its replicas again.
+func (r *Recorder) bringsBack(e journal.Entry, target string) bool {
+	cluster, _, _ := strings.Cut(target, "/")
+	version, err := strconv.ParseUint(e.Seen[cluster]["pods"], 10, 64)
+	return e.Kind == "remount" && err == nil && slices.Contains(r.downAt(cluster, version, nil), target)
 }
 
 // takingKinds are the kinds of steps that take a replica down, out of the database, or end it for good.

@@ -181,7 +181,8 @@ func (r resize) enter(ctx context.Context, stage corev1.ClaimResourceStatus) err
 }
 
 func (r resize) write(ctx context.Context) error {
-	if _, err := r.w.client.CoreV1().PersistentVolumeClaims(r.claim.Namespace).UpdateStatus(ctx, r.claim, metav1.UpdateOptions{}); err != nil {
+	claims := r.w.client.CoreV1().PersistentVolumeClaims(r.claim.Namespace)
+	if _, err := claims.UpdateStatus(ctx, r.claim, metav1.UpdateOptions{}); err != nil {
 		return fmt.Errorf("write its status: %w", err)
 	}
 	return nil

@@ -1,0 +1,159 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"gotest.tools/v3/assert"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/planner"
+)
+
+// exitFailed is the exit code of a run whose step has failed.
+const exitFailed = 1
+
+// makesClass makes a StorageClass like fast-ssd in every cluster, which the test may change.
+func (b *bank) makesClass(name string) {
+	b.t.Helper()
+	for _, client := range b.sandbox.clients {
+		class, err := client.StorageV1().StorageClasses().Get(b.t.Context(), "fast-ssd", metav1.GetOptions{})
+		assert.NilError(b.t, err)
+		class.ObjectMeta = metav1.ObjectMeta{Name: name}
+		_, err = client.StorageV1().StorageClasses().Create(b.t.Context(), class, metav1.CreateOptions{})
+		assert.NilError(b.t, err)
+	}
+}
+
+func (b *bank) changesClass(cluster, patch string) {
+	b.t.Helper()
+	_, err := b.sandbox.clients[cluster].StorageV1().StorageClasses().Patch(b.t.Context(), b.settings.Class, types.MergePatchType,
+		[]byte(patch), metav1.PatchOptions{})
+	assert.NilError(b.t, err)
+}
+
+// drivesAs tells the played driver of the deployment's class what to be like.
+func (b *bank) drivesAs(cluster, key, value string) {
+	b.t.Helper()
+	b.changesClass(cluster, fmt.Sprintf(`{"metadata": {"annotations": {"sandbox.quorate.dev/%s": %q}}}`, key, value))
+}
+
+// enlarges has cluster/claim ask for a size, as a person would.
+func (b *bank) enlarges(name, size string) {
+	b.t.Helper()
+	cluster, claim, _ := strings.Cut(name, "/")
+	_, err := b.sandbox.clients[cluster].CoreV1().PersistentVolumeClaims(b.settings.Name).Patch(b.t.Context(), claim, types.MergePatchType,
+		fmt.Appendf(nil, `{"spec": {"resources": {"requests": {"storage": %q}}}}`, size), metav1.PatchOptions{FieldManager: "kubectl-patch"})
+	assert.NilError(b.t, err)
+}
+
+// claimSizes says for each cluster/claim what it has of what it asks for, such as "1Gi of 2Gi".
+func (b *bank) claimSizes() map[string]string {
+	b.t.Helper()
+	out := map[string]string{}
+	for cluster, client := range b.sandbox.clients {
+		claims, err := client.CoreV1().PersistentVolumeClaims(b.settings.Name).List(b.t.Context(), metav1.ListOptions{})
+		assert.NilError(b.t, err)
+		for _, c := range claims.Items {
+			out[cluster+"/"+c.Name] = fmt.Sprintf("%s of %s", c.Status.Capacity.Storage(), c.Spec.Resources.Requests.Storage())
+		}
+	}
+	return out
+}
+
+func tally(sizes map[string]string) map[string]int {
+	out := map[string]int{}
+	for _, size := range sizes {
+		out[size]++
+	}
+	return out
+}
+
+func (b *bank) setUIDs() map[string]types.UID {
+	b.t.Helper()
+	out := map[string]types.UID{}
+	for _, cluster := range clusterNames {
+		out[cluster] = b.statefulSet(cluster).UID
+	}
+	return out
+}
+
+// remade are the replicas that had more than one pod, sorted.
+func remade(recorded *podwatch.Recorder) []string {
+	var out []string
+	for replica, pods := range recorded.Born() {
+		if pods > 1 {
+			out = append(out, replica)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+// expectGrown: all nine volumes have the size, so have the templates of new StatefulSets, and nothing is left to do.
+func (b *bank) expectGrown(size string, former map[string]types.UID) {
+	b.t.Helper()
+	assert.DeepEqual(b.t, tally(b.claimSizes()), map[string]int{size + " of " + size: 9})
+	for _, cluster := range clusterNames {
+		set := b.statefulSet(cluster)
+		assert.Assert(b.t, set.UID != former[cluster], cluster)
+		assert.Equal(b.t, set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().String(), size)
+	}
+	b.expectSettled()
+	b.expectEmpty()
+}
+
+// awaitRefusal waits until a plan has this refusal for these clusters and no other, since admission follows classes and quotas by a
+// watch. Then apply is refused too.
+func (b *bank) awaitRefusal(code string, clusters ...string) {
+	b.t.Helper()
+	var want, got []string
+	for _, cluster := range slices.Sorted(slices.Values(clusters)) {
+		want = append(want, cluster+" "+code)
+	}
+	defer func() { assert.Check(b.t, slices.Equal(got, want), "refusals: %q", got) }()
+	b.await("refusal "+code, func(context.Context) (bool, error) {
+		plan, err := planner.Decode([]byte(b.quorate("plan", "--output", "json").stdout))
+		if err != nil {
+			return false, err
+		}
+		got = nil
+		for _, r := range plan.Refusals {
+			got = append(got, r.Cluster+" "+r.Code)
+		}
+		slices.Sort(got)
+		return slices.Equal(got, want), nil
+	})
+	b.expect(12, "apply", "--auto-approve")
+}
+
+// killedAfter kills a command as soon as an API server has answered a kind of request (requestKind) with this status, before it hears so.
+func (b *bank) killedAfter(kind string, status int, args ...string) {
+	b.t.Helper()
+	through := *b
+	var run running
+	var killed atomic.Bool
+	started := make(chan struct{})
+	for _, server := range through.proxied().servers {
+		server.ModifyResponse = func(answer *http.Response) error {
+			if requestKind(answer.Request) != kind || answer.StatusCode != status {
+				return nil
+			}
+			<-started
+			killed.Store(true)
+			return errors.Join(errors.New("killed"), run.Signal(syscall.SIGKILL))
+		}
+	}
+	run = through.start(args...)
+	close(started)
+	run.Wait()
+	assert.Assert(b.t, killed.Load(), "it ended without %s:\n%s", kind, run.Output())
+}
