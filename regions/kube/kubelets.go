@@ -73,6 +73,8 @@ func (k kubelets) summary(ctx context.Context, node string, into *summary) error
 	case http.StatusForbidden:
 		return ErrKubeletsDenied
 	default:
+		said, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // what could be read is enough for a log
+		k.log.DebugContext(ctx, "a kubelet gave no figures", "node", node, "answer", string(said))
 		return fmt.Errorf("a kubelet gives no figures (HTTP status %d)", answer.StatusCode)
 	}
 	if err := json.NewDecoder(io.LimitReader(answer.Body, mostSummary)).Decode(into); err != nil {

@@ -14,6 +14,7 @@ import (
 	"text/template"
 	"time"
 
+	"quorate.dev/quorate/cmd/internal/fullness"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/regions"
@@ -252,6 +253,7 @@ type statusDocument struct {
 	} `json:"upgrade"`
 	WayOut      *regions.WayOut       `json:"way_out"`
 	Replication []regions.Replication `json:"replication"`
+	Fullness    fullness.Report       `json:"fullness"`
 	Exposure    struct {
 		Survives map[string]bool `json:"survives"`
 		Slack    int             `json:"slack"`

@@ -291,7 +291,9 @@ func (b *bank) watchers() {
 		watcher := *b
 		var record *recorder
 		watcher.sandbox, record = b.sandbox.as(b.t, "rights-"+mode)
-		watcher.expect(0, "status")
+		if full := watcher.status(0).Fullness; mode == "read-only" && (len(full.Disks) > 0 || len(full.Unknown) != 1) {
+			b.t.Errorf("without the rights to ask, the status says of the disks: %+v", full)
+		}
 		watcher.write(func(s *settings) { s.Image = "v25.4.3" })
 		r := watcher.expect(2, "plan", "--detailed-exitcode")
 		objects := watcher.plan().Objects

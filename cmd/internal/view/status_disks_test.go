@@ -80,7 +80,9 @@ func (s *scene) volumes(size, class string) {
 			"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"name": "bank"},
 			"spec": map[string]any{"volumeClaimTemplates": []any{map[string]any{
 				"metadata": map[string]any{"name": "datadir"},
-				"spec":     map[string]any{"storageClassName": class, "resources": map[string]any{"requests": map[string]any{"storage": size}}},
+				"spec": map[string]any{
+					"storageClassName": class, "resources": map[string]any{"requests": map[string]any{"storage": size}},
+				},
 			}}},
 		}}
 	}

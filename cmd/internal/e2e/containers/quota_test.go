@@ -85,16 +85,22 @@ func (d *deployment) fillsWithLiveData() (keys int) {
 
 // fullness is what the status says of the quota.
 type fullness struct {
-	Alarm string
-	Way   struct{ Needs, Field string }
+	Quotas []struct{}
+	Alarm  string
+	Way    struct{ Needs, Field string }
 }
 
 func (d *deployment) fullness() fullness {
 	d.t.Helper()
 	var status struct{ Fullness *fullness }
-	r := subprocess.Run(d.t, d.command("status", "--output", "json"))
-	if err := json.Unmarshal([]byte(r.Stdout), &status); err != nil || status.Fullness == nil {
-		d.t.Fatalf("quorate status: %v\n%s%s", err, r.Stdout, r.Stderr)
-	}
+	eventually(d.t, "the status has the figures of all members", func() string { // on a busy machine they may come too late
+		r := subprocess.Run(d.t, d.command("status", "--output", "json"))
+		status.Fullness = nil
+		err := json.Unmarshal([]byte(r.Stdout), &status)
+		if err != nil || status.Fullness == nil || len(status.Fullness.Quotas) < len(clusterNames) {
+			return r.Stdout + r.Stderr
+		}
+		return ""
+	})
 	return *status.Fullness
 }

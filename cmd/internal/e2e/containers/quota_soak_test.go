@@ -1,0 +1,59 @@
+//go:build soak
+
+package containers
+
+import (
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+)
+
+// TestRoomAsStatusSays: a full etcd with certificates writes again without a larger quota, by the commands that `quorate status` prints,
+// as they are printed.
+func TestRoomAsStatusSays(t *testing.T) {
+	d := newDeployment(t, "roomy", 3)
+	d.write(func(s *settings) { s.DataQuota, s.Secure = "1Mi", true })
+	d.apply()
+	d.fillsWithLiveData()
+
+	// The first page has the deletion, and the one after it the revision to compact to.
+	for _, typed := range [][]string{{" del "}, {" compact ", " defrag ", " disarm"}} {
+		var page string
+		eventually(t, "the status has the way out", func() string { // on a busy machine the database may answer too late
+			if page = d.expect(0, "status").Stdout; strings.Contains(page, typed[0]) {
+				return ""
+			}
+			return page
+		})
+		for _, word := range typed {
+			d.types(page, word)
+		}
+	}
+	if !d.puts(0) || !d.puts(1) {
+		t.Error("it still takes no writes")
+	}
+	if after := d.fullness(); after.Alarm != "" || after.Way.Field != "" {
+		t.Errorf("afterwards the status says %+v", after)
+	}
+}
+
+// types runs those commands of a status that have a word.
+func (d *deployment) types(page, word string) {
+	d.t.Helper()
+	ran := false
+	for line := range strings.Lines(page) {
+		words, is := strings.CutPrefix(line, "    quorate ")
+		if !is || !strings.Contains(line, word) {
+			continue
+		}
+		cmd := d.command()
+		cmd.Args, ran = append(cmd.Args, strings.Fields(strings.Replace(words, "PREFIX", "live/", 1))...), true
+		if r := subprocess.Run(d.t, cmd); r.Code != 0 {
+			d.t.Fatalf("%s: exit %d\n%s", line, r.Code, r.Stderr)
+		}
+	}
+	if !ran {
+		d.t.Fatalf("the status has no command with %q", word)
+	}
+}
