@@ -20,6 +20,8 @@ type Assumptions struct {
 	Restart time.Duration // how long a replica is away when it is restarted
 	// UIDs are the UIDs of the clusters that a plan names (see UIDs); others get some.
 	UIDs map[string]string
+	// GrowsAtMount: a file system follows its volume only as a pod starts.
+	GrowsAtMount bool
 }
 
 // New gives a fleet without anything in it, under a virtual clock of its own. The same runs on it take the same
@@ -38,6 +40,9 @@ func New(topology *regions.Topology, a Assumptions) *Fleet {
 	}, topology)
 	for name, c := range f.clusters {
 		c.uid = cmp.Or(a.UIDs[name], c.uid)
+		if a.GrowsAtMount {
+			c.driver.grows = atNextMount
+		}
 	}
 	return f
 }

@@ -145,20 +145,22 @@ func TestASavedGrowthGoesOn(t *testing.T) {
 	}
 }
 
-// A rehearsal of a saved plan begins with the volumes that the plan found, and restarts nobody.
+// A rehearsal of a saved plan begins with the volumes that the plan found, and restarts replicas only if the plan may.
 func TestAGrowthIsRehearsed(t *testing.T) {
 	w := fiveNodes()
 	onDisks(t, whileMounted, w, func(f *fleet) {
-		in := f.input(w.sized("2Gi"), "saved")
-		saved := planner.Save(planner.Build(in), in)
-		before, _ := Former(saved, in)
-		model := New(in.Topology, Assumptions{Start: assumed.Start, Restart: assumed.Restart, UIDs: UIDs(saved)})
-		before = model.Observe(before)
-		assert.NilError(f.t, model.Bring(f.t.Context(), before, planner.Build(before)))
-		_, err := model.Course(f.t.Context(), model.Observe(in), saved.Plan)
-		assert.NilError(f.t, err)
-		after := &fleet{Fleet: model, t: f.t}
-		assert.Equal(f.t, fmt.Sprint(len(after.claimsWhere(hasGrown)), len(after.remade()), model.order, model.Broken()), "5 3 [] []")
+		for restarts, want := range map[bool]string{false: "5 3 0 []", true: "5 3 5 []"} {
+			in, c := f.flagged(w.sized("2Gi"), "saved", func(in *planner.Input) { in.RestartToGrow = restarts })
+			saved := planner.Save(c.plan, in)
+			before, _ := Former(saved, in)
+			model := New(in.Topology, Assumptions{Start: assumed.Start, Restart: assumed.Restart, UIDs: UIDs(saved), GrowsAtMount: restarts})
+			before = model.Observe(before)
+			assert.NilError(f.t, model.Bring(f.t.Context(), before, planner.Build(before)))
+			_, err := model.Course(f.t.Context(), model.Observe(in), saved.Plan)
+			assert.NilError(f.t, err)
+			after := &fleet{Fleet: model, t: f.t}
+			assert.Equal(f.t, fmt.Sprint(len(after.claimsWhere(hasGrown)), len(after.remade()), len(model.order), model.Broken()), want)
+		}
 	})
 }
 
@@ -264,5 +266,18 @@ func TestLargerDisksOfARigidClass(t *testing.T) {
 		f.must(f.moveAll(w.sized("2Gi").at(etcdTwo), "replace"))
 		f.fitted(w.sized("2Gi").at(etcdTwo))
 		f.replacedOnce()
+	})
+}
+
+// A release ends when the StatefulSet is made anew, as it does with an update.
+func TestDisksOfReleasedSetsGrow(t *testing.T) {
+	w := want(imageOne)
+	onDisks(t, whileMounted, w, func(f *fleet) {
+		before := f.uids()
+		f.must(f.release(w, "release", false, "west"))
+		f.must(f.prepare(w.sized("2Gi"), "grow"))
+		f.samePods(before)
+		f.releasedIs()
+		f.fitted(w.sized("2Gi"))
 	})
 }

@@ -27,7 +27,9 @@ type scene struct {
 
 // start creates a new model in the state of the scene.
 func (s scene) start(ctx context.Context) (*fleet.Fleet, planner.Input, *planner.Plan, error) {
-	model := fleet.New(s.wanted.Topology, fleet.Assumptions{Start: modelStart(), Restart: s.restart, UIDs: s.uids})
+	model := fleet.New(s.wanted.Topology, fleet.Assumptions{
+		Start: modelStart(), Restart: s.restart, UIDs: s.uids, GrowsAtMount: s.wanted.RestartToGrow,
+	})
 	if s.before != nil {
 		if err := bring(ctx, model, *s.before, s.file); err != nil {
 			return nil, s.wanted, nil, err
@@ -136,6 +138,7 @@ func (a rehearseCmd) savedScene(s *scene, file string) error {
 	if before, installed := fleet.Former(saved, s.wanted); installed {
 		s.before = &before
 	}
+	s.wanted.NewDisks, s.wanted.RestartToGrow = saved.Basis.NewDisks, saved.Basis.RestartToGrow // for the runs after a loss
 	s.saved, s.file, s.uids = saved.Plan, file, fleet.UIDs(saved)
 	noteNameServer(s.saved, s.wanted.Topology)
 	return nil
