@@ -19,8 +19,32 @@ func (p Profile) overBase(t *regions.Topology) (Profile, error) {
 		return p, nil
 	}
 	generic, err := LoadProfile(ownOverlays)
-	p.manifests = generic.manifests
+	p.own, p.manifests = p.manifests, generic.manifests
 	return p, err
+}
+
+// byOwnKeys has the gate know members by what does not depend on whose manifests they have.
+func (p *Profile) byOwnKeys() {
+	if p.plain != nil {
+		p.plain.byOwnKeys()
+	}
+	if p.Hooks.Gate == nil {
+		return
+	}
+	for i, t := range p.Hooks.Gate.Tables {
+		if own := t.OwnKey; own != nil {
+			t.Key, t.KeyValue, t.KeyAfter = own.Key, own.KeyValue, own.KeyAfter
+			p.Hooks.Gate.Tables[i] = t
+		}
+	}
+}
+
+// renderSpread writes the patch with which the replicas of the user's own manifests get their names and their place.
+func renderSpread(files map[string][]byte, dir string, p Profile, v values) error {
+	if !v.Spread {
+		return nil
+	}
+	return expandTemplates(files, p.own, "own", dir, v)
 }
 
 // clustersDir contains the parts of a user's base for single clusters: clusters/<cluster>, each a kustomize component. The

@@ -50,6 +50,7 @@ type Profile struct {
 	Running      profiles.Running      `yaml:"running"`
 
 	manifests fs.FS    // base/ and overlay/ templates
+	own       fs.FS    // the profile's own/ templates, if the manifests are the user's
 	plain     *Profile // the same with commands without certificates; nil if the replicas require certificates
 	anywhere  string   // the address to listen on; empty: as the rendered topology says
 }
@@ -68,6 +69,9 @@ type Hooks struct {
 	Init *Hook `yaml:"init"`
 	// ClusterID reads the ID that the database gave itself.
 	ClusterID *Hook `yaml:"clusterID"`
+	// Who reads which member of which database answers at {host}, which need not be the replica in which it runs. It only reads, so it is
+	// not part of the definition that a saved plan was made with.
+	Who *Hook `yaml:"who" json:"-"`
 	// Gate checks whether the database is healthy and complete, before the next replica is touched.
 	Gate *Gate `yaml:"gate"`
 	// Handover moves leadership away from a replica before it restarts.
@@ -125,6 +129,9 @@ func LoadProfile(name string) (Profile, error) { return loadProfile(name, reach{
 func ProfileOf(t *regions.Topology) (Profile, error) {
 	p, err := connectedProfile(t)
 	p.anywhere = anywhere(t)
+	if t.Spec.Base != "" {
+		p.byOwnKeys()
+	}
 	return p, err
 }
 
@@ -200,7 +207,7 @@ func (p Profile) check() error {
 			all = multierror.Append(all, h.check(place, p.SeedPort)...)
 		}
 	}
-	for place, h := range map[string]*Hook{"hooks.clusterID": p.Hooks.ClusterID, "hooks.backup": p.Hooks.Backup} {
+	for place, h := range map[string]*Hook{"hooks.clusterID": p.Hooks.ClusterID, "hooks.backup": p.Hooks.Backup, "hooks.who": p.Hooks.Who} {
 		if h == nil {
 			continue
 		}

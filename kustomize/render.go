@@ -127,6 +127,9 @@ func renderOverlay(
 	if err := templates.expand(files, dir, v); err != nil {
 		return err
 	}
+	if err := renderSpread(files, dir, p, v); err != nil {
+		return err
+	}
 	if !v.Policy {
 		delete(files, path.Join(dir, policyFile))
 	}

@@ -30,6 +30,12 @@ type Table struct {
 	KeyValue string `yaml:"keyValue"`
 	// KeyAfter is the text before the part of Key that counts, such as :// in a URL.
 	KeyAfter string `yaml:"keyAfter"`
+	// OwnKey replaces the three with manifests of the user's own; nil: they hold there too.
+	OwnKey *struct {
+		Key      string `yaml:"key"`
+		KeyValue string `yaml:"keyValue"`
+		KeyAfter string `yaml:"keyAfter"`
+	} `yaml:"ownKey" json:"-"`
 	// Exact forbids rows other than those of the expected replicas, and two rows for one of them. Without it, other rows count
 	// as long as their True columns are true; if not, they are former members. If a replica has two rows, the last one counts.
 	Exact bool `yaml:"exact"`

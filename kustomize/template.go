@@ -26,6 +26,7 @@ type values struct {
 	PerZone      bool     // every zone has a StatefulSet of its own
 	DataChecks   bool     // the replicas compare their data
 	DataQuota    string   // spec.dataQuota in bytes; empty: it is not written
+	Spread       bool     // the user's own manifests get names and place by a patch
 	Secure       bool     // the replicas and their clients recognise one another by certificates
 	Optional     bool     // they have certificates, but also talk to others without any
 	Scheme       string   // of the URLs by which the replicas are known
@@ -102,6 +103,7 @@ func baseValues(t *regions.Topology, p Profile) values {
 		PerZone:      t.SetPerZone(),
 		DataChecks:   t.Spec.DataChecks == regions.DataChecksEnabled,
 		DataQuota:    dataQuota(t),
+		Spread:       regions.Spreads(t),
 		Secure:       t.Secure(),
 		Optional:     t.Secure() && !regions.RequiresCertificates(t),
 		Scheme:       scheme(t),

@@ -98,14 +98,16 @@ func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []
 			continue
 		}
 		v.Pools[i].Searches, v.Pools[i].Options = dns[pool.Name].withNameServer(c.Namespace, c.DNSDomain())
-		if v.Image == "" {
+		if v.Image == "" && !v.Spread {
 			continue
 		}
 		container, err := chooseContainer(pool.Name, t.Spec.Container, containers)
 		if err != nil {
 			errs = append(errs, err)
 		}
-		v.Pools[i].Container = container
+		if v.Container = container; v.Image != "" {
+			v.Pools[i].Container = container
+		}
 	}
 	return errs
 }

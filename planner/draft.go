@@ -44,6 +44,7 @@ func newDraft(pic *picture) *draft {
 		},
 	}
 	d.promise(pic)
+	promiseOnTheWay(pic, d)
 	return d
 }
 

@@ -39,6 +39,7 @@ const (
 	KindWithdraw    Kind = "withdraw"    // delete what quorate made in a cluster that leaves, but for its disks
 	KindForget      Kind = "forget"      // take that cluster off the records of the others
 	KindDiscard     Kind = "discard"     // delete disks that replicas have given up
+	KindReach       Kind = "reach"       // the replicas reach one another under the names that they are about to get
 	KindGrow        Kind = "grow"        // enlarge a volume, and wait until its file system has grown
 	KindRemount     Kind = "remount"     // restart a replica whose volumes grow only while they are not mounted
 	KindRemake      Kind = "remake"      // make a StatefulSet anew around its pods, with other volume templates
@@ -73,6 +74,7 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindCredentials},
 	{Kind: KindDNS}, // no plan has it yet
 	{Kind: KindVerifyDNS},
+	{Kind: KindReach, needs: []need{needsTargets}, Serves: true},
 	{Kind: KindInit, needs: []need{needsTarget}, Everywhere: true},
 	{
 		Kind: KindPartition, only: func(p Payload) bool { return p.Ordinal != nil }, needs: []need{needsPool, needsPartition, needsTarget},

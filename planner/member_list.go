@@ -153,7 +153,7 @@ func offerDynamic(pic *picture, d *draft) {
 			"can found a second database. Unless you want that, write the line under spec and apply")
 		return
 	}
-	if pic.Topology.DeclaresMembers() && !pic.GoesBack && len(d.plan.Refusals) == 0 &&
+	if pic.Topology.DeclaresMembers() && pic.Topology.Spec.Base == "" && !pic.GoesBack && len(d.plan.Refusals) == 0 &&
 		len(outdatedReplicas(pic).update) == len(pic.wanted()) {
 		d.note("this plan restarts every replica anyway: with " + dynamicLine + " under spec, members can be added, removed and " +
 			"replaced afterwards, and empty disks cannot found a second database")
@@ -167,12 +167,17 @@ func StartsStatic(profile kustomize.Profile, state regions.ClusterState, id regi
 	if set == nil {
 		return false
 	}
-	name := set.UpdateRevision
-	if id.Ordinal < set.Partition || id.Ordinal >= set.Replicas {
-		name = set.CurrentRevision
-	}
+	name := nextRevision(*set, id)
 	return slices.ContainsFunc(set.Revisions, func(r regions.Revision) bool {
 		_, listed := profile.Members.Listed(r.Template)
 		return r.Name == name && listed
 	})
+}
+
+// nextRevision returns the revision from which the replica's next pod is made.
+func nextRevision(set regions.StatefulSetState, id regions.ReplicaID) string {
+	if id.Ordinal < set.Partition || id.Ordinal >= set.Replicas {
+		return set.CurrentRevision
+	}
+	return set.UpdateRevision
 }

@@ -1,30 +1,42 @@
 package planner
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
-// ReadMembers reads what the profile's command for the list of members printed, and finds the replica of each member by its name.
-func ReadMembers(t *regions.Topology, how kustomize.MemberTable, stdout string) (regions.DatabaseMembers, error) {
+// ReadMembers reads what the profile's command for the list of members printed, and finds the replica of each member by its address. The
+// states tell of replicas that run under other names than the topology gives them.
+func ReadMembers(
+	t *regions.Topology, how kustomize.MemberTable, stdout string, states ...regions.ClusterState,
+) (regions.DatabaseMembers, error) {
 	members, err := answers.ReadMembers(how, stdout)
-	clusters := regions.ClusterNames(t)
+	clusters, now := regions.ClusterNames(t), map[regions.ReplicaID]string{}
+	for _, state := range states {
+		if t.Spec.Base != "" {
+			maps.Copy(now, HostsNow(t, state))
+		}
+	}
 	for i, m := range members {
-		members[i].Replica = replicaCalled(t, clusters, m.Host)
+		members[i].Replica = replicaCalled(t, clusters, now, m.Host)
 	}
 	return members, err
 }
 
-// replicaCalled returns the replica that has a name, whether the topology declares it or not; zero if none has.
-func replicaCalled(t *regions.Topology, clusters []string, host string) regions.ReplicaID {
+// replicaCalled returns the replica that has a name, whether the topology declares it or not; zero if none has. A member is given its
+// address before it restarts, so it may have the name in the zone under which it does not run yet, or any more.
+func replicaCalled(t *regions.Topology, clusters []string, now map[regions.ReplicaID]string, host string) regions.ReplicaID {
 	pod, _, _ := strings.Cut(host, ".")
 	var found []regions.ReplicaID
 	for _, cluster := range clusters {
-		if id, err := regions.ParseReplicaID(cluster + "/" + pod); err == nil && id.Possible() && Host(t, id) == host {
+		id, err := regions.ParseReplicaID(cluster + "/" + pod)
+		if err == nil && id.Possible() && (Host(t, id) == host || now[id] == host || dns.ReplicaName(t, id) == host+".") {
 			found = append(found, id)
 		}
 	}

@@ -25,8 +25,9 @@ func (pic *picture) canMove() bool {
 }
 
 // withMoves finds out which members come and go, and takes those that leave out of their pools: all other operations then see the
-// pools as they will be without them.
+// pools as they will be without them. While the database spreads they stay in, since they are updated too.
 func (pic *picture) withMoves() *picture {
+	pic.spreading = onTheWay(pic)
 	for _, p := range pic.pools() {
 		if !pic.initialised || p.site.away() {
 			continue
@@ -75,8 +76,9 @@ func (p *pool) findDepartures(pic *picture) {
 		p.departs = append(p.departs, ordinal)
 	}
 	if len(p.departs) > 0 {
-		p.leftAlone = false
-		p.resize(stay)
+		if p.leftAlone = false; !pic.spreading {
+			p.resize(stay)
+		}
 	}
 }
 

@@ -45,6 +45,11 @@ func HostsNow(t *regions.Topology, state regions.ClusterState) map[regions.Repli
 	return out
 }
 
+// HostNow returns the name under which the database knows one replica now.
+func HostNow(t *regions.Topology, state regions.ClusterState, id regions.ReplicaID) string {
+	return cmp.Or(HostsNow(t, state)[id], Host(t, id))
+}
+
 // listNames lists the names of new replicas and of those that leave, sorted, and the servers that a run writes them to. A replica
 // whose pod is only gone for a while keeps its name.
 func listNames(pic *picture, d *draft) {

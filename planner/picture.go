@@ -19,6 +19,8 @@ type picture struct {
 	wide    *regions.Topology
 	// removed: earlier steps have removed all replicas that go (staying).
 	removed bool
+	// spreading: the plan takes the database further over its regions (onTheWay). It is known once the moves are.
+	spreading bool
 }
 
 func newPicture(in Input) *picture {

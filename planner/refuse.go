@@ -14,6 +14,7 @@ func refuseUnsafe(pic *picture, d *draft) {
 		refuseShapes(d, s)
 	}
 	refuseSharedNames(pic, d)
+	refuseUnspread(pic, d)
 	if pic.Offline {
 		return
 	}

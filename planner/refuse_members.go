@@ -31,12 +31,20 @@ func refuseChangedMembers(pic *picture, d *draft) {
 				Message: fmt.Sprintf("%s: the replicas of %s were started with a fixed list of members (%s), but the topology changes "+
 					"this list (%s)",
 					s.name, p.name, strings.TrimSuffix(pic.Profile.Members.ListedIn, "="), changedList(added, removed)),
-				Hint: "to add or remove members, write " + dynamicLine + " under spec and apply that first, which restarts every " +
-					"replica once; until then, change the clusters, their replicas and the zone back to what they were",
+				Hint: "to add or remove members, " + howToDynamic(pic.Topology) + ", which restarts every replica once; until then, " +
+					"change the clusters, their replicas and the zone back to what they were",
 			})
 			return // the list is the same in every cluster
 		}
 	}
+}
+
+// howToDynamic says how members get to come and go.
+func howToDynamic(t *regions.Topology) string {
+	if t.Spec.Base != "" {
+		return "apply the topology that `quorate adopt --into` writes"
+	}
+	return "write " + dynamicLine + " under spec and apply that first"
 }
 
 // refuseEmptiedMembers refuses to start members of a static cluster without their data. Such a member takes up its old identity
@@ -70,6 +78,9 @@ func refuseEmptiedMembers(pic *picture, d *draft, s *site) {
 // changedMembers compares the list of members in a pool's live template with the desired one.
 func changedMembers(pic *picture, p *pool) (added, removed []string) {
 	s := p.site
+	if pic.Topology.Spec.Base != "" && pic.initialised && !s.away() { // their list does not follow the topology
+		return changedNumber(p)
+	}
 	live := findSetObject(s.objects, p.name)
 	if live == nil || live.Live == nil {
 		return nil, nil
@@ -82,10 +93,15 @@ func changedMembers(pic *picture, p *pool) (added, removed []string) {
 		}
 	}
 	if len(before) == 0 && len(after) > 0 { // runs have written the list so far
-		return without(idTexts(p.firstReplicas(p.want)), idTexts(p.firstReplicas(p.created))),
-			without(idTexts(p.firstReplicas(p.created)), idTexts(p.firstReplicas(p.want)))
+		return changedNumber(p)
 	}
 	return without(after, before), without(before, after)
+}
+
+// changedNumber compares the replicas that the pool has had with those of the topology.
+func changedNumber(p *pool) (added, removed []string) {
+	had, wanted := idTexts(p.firstReplicas(p.created)), idTexts(p.firstReplicas(p.want))
+	return without(wanted, had), without(had, wanted)
 }
 
 func idTexts(ids []regions.ReplicaID) []string {

@@ -110,6 +110,9 @@ func sharedText(all []Namesakes) string {
 
 // uniqueNames says what to write instead.
 func uniqueNames(t *regions.Topology, id regions.ReplicaID) string {
+	if t.Spec.Profile != "generic" {
+		return "`quorate adopt --into` writes a topology with which those that run get their names in the zone first"
+	}
 	zone := t.Spec.DNS.Zone
 	hint := fmt.Sprintf("have every replica advertise its name in the zone, those that run already too, such as %s.%s.%s: write "+
 		"$(POD_NAME).$(CLUSTER).%s in the manifests of spec.base, and set the variable CLUSTER in a patch of each cluster (patches)",
@@ -137,9 +140,12 @@ func advertisedNow(t *regions.Topology, state regions.ClusterState) []advertised
 	var out []advertised
 	for _, id := range Expected(state) {
 		set, pod := FindSet(state, id.Pool), FindPod(state, id)
-		if set == nil || pod == nil {
+		if set == nil {
 			out = append(out, advertised{id: id})
 			continue
+		}
+		if pod == nil { // it comes back with this one
+			pod = &regions.PodState{ID: id, Revision: nextRevision(*set, id)}
 		}
 		of, known := read[template{id.Pool, pod.Revision}]
 		if !known {

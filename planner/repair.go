@@ -168,8 +168,8 @@ func (p *pool) begun() int {
 // begun returns the same for a pool, but leaves out new replicas that would share a name with running ones: an update has to
 // rename these first.
 func (pic *picture) begun(p *pool) int {
-	if pic.Topology.RunsListMembers() {
-		return p.members // the others have to be let in first
+	if pic.Topology.RunsListMembers() || pic.spreading {
+		return p.members // the others have to be let in first, or to wait for the new names
 	}
 	if n := p.begun(); n == p.members || !pic.meetNamesakes(p, n) {
 		return n

@@ -35,7 +35,7 @@ func raiseVoters(pic *picture, d *draft) {
 	want := pic.Topology.Spec.Survive.Voters
 	updates := len(outdatedReplicas(pic).update) > 0
 	switch {
-	case !missingVoters(pic):
+	case !missingVoters(pic), pic.spreading:
 	case (updates || grows(pic)) && putOffWhileSilent(pic, d, votersStep(want,
 		regions.VotersOf(pic.Replication, pic.Profile.Hooks.Replication.Default))):
 	case updates && len(d.members.Layout.Members) >= want:
@@ -44,6 +44,14 @@ func raiseVoters(pic *picture, d *draft) {
 	case !updates && !grows(pic):
 		d.note(fmt.Sprintf("%s has %d voters in the database, and survive.voters is %d: the next update or scale-out raises that",
 			pic.Profile.Hooks.Replication.Default, regions.VotersOf(pic.Replication, pic.Profile.Hooks.Replication.Default), want))
+	}
+}
+
+// raiseVotersFirst does so for a database that spreads: once its new regions are there, and before the replicas that are too many leave.
+func raiseVotersFirst(pic *picture, d *draft) {
+	if pic.spreading && missingVoters(pic) && len(pic.wanted()) >= pic.Topology.Spec.Survive.Voters && !putOffWhileSilent(pic, d,
+		votersStep(pic.Topology.Spec.Survive.Voters, regions.VotersOf(pic.Replication, pic.Profile.Hooks.Replication.Default))) {
+		addVoters(pic, d)
 	}
 }
 

@@ -23,6 +23,8 @@ const (
 func (pic *picture) turnToLeave() turnToLeave {
 	founding := slices.ContainsFunc(pic.sites, func(s *site) bool { return s.state.MemberList.Founds() })
 	switch {
+	case pic.spreading:
+		return leaveLast
 	case pic.lacksReplicas():
 		return leaveRepaired
 	case !grows(pic), pic.halfOut(), pic.mustLeaveFirst(), founding:
@@ -100,6 +102,7 @@ func scaleIn(pic *picture, d *draft) {
 		}
 		left = slices.DeleteFunc(slices.Clone(left), func(r replica) bool { return slices.Contains(group, r) })
 		step := removeStep(pic, group)
+		step.Payload.Last = pic.spreading
 		step.Exposure = d.regroup(pic, nil, step.Payload.Targets)
 		refuseWeaker(pic, d, step, len(left) == 0 && !passing)
 		d.link(step)

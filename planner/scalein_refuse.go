@@ -32,10 +32,10 @@ func refuseRemoval(pic *picture, d *draft, leaving []replica) {
 			}
 		}
 	}
-	if !pic.halfOut() {
+	if !pic.halfOut() && !pic.spreading {
 		refuseUnsettled(pic, d)
 	}
-	if pic.turnToLeave() != leaveLast {
+	if pic.turnToLeave() != leaveLast || !grows(pic) {
 		refuseNoRoomLeft(pic, d, identities(leaving))
 	}
 }

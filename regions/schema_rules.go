@@ -81,6 +81,7 @@ func workloadRules() map[string]func(*schema) {
 		"spec.tls.handOn":           enumRule(HandOnDisabled, handOnModes()),
 		"spec.locality.zone":        enumRule(defaultZoneSource, zoneSources()),
 		"spec.dataChecks":           enumRule(DataChecksDisabled, dataCheckModes()),
+		"spec.spread":               enumRule(SpreadDisabled, spreadModes()),
 		"spec.membership":           enumRule(MembershipStatic, memberships()),
 		"spec.podSecurity":          enumRule("", podSecurityModes()),
 

@@ -59,6 +59,9 @@ type Spec struct {
 	// Membership says whether members can be added, removed and replaced (dynamic), for profiles whose replicas start with a list of
 	// all members; default: static. A change restarts every replica, one after the other.
 	Membership string `yaml:"membership,omitempty" json:"membership,omitempty"`
+	// Spread: with enabled, the replicas of your own manifests get their names in the zone, the seeds and their place from quorate, so that
+	// they can have others in other regions; default: disabled. A change restarts every replica, one after the other.
+	Spread string `yaml:"spread,omitempty" json:"spread,omitempty"`
 	// PodSecurity makes all pods comply with the Pod Security level restricted: as user 1000 (restricted), or as the user that
 	// OpenShift gives to the namespace (openshift). Default: pods run as the user of the database's image, which may be root. A
 	// change restarts every replica, one after the other.

@@ -41,6 +41,7 @@ func (c profileCheck) check() {
 		c.errorf("spec.membership", codeNotForProfile, "remove membership", "with profile %s, replicas start without a list of members",
 			s.Profile)
 	}
+	c.spread()
 	c.podSecurity()
 }
 

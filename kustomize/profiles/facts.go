@@ -115,6 +115,19 @@ type Running struct {
 	Hostname bool `yaml:"hostname"`
 	// Listens are the flags that change a port.
 	Listens []string `yaml:"listens"`
+	// Spread says how that command has to change for spec.spread.
+	Spread Spread `yaml:"spread" json:"-"`
+}
+
+// Spread is how the command of a database that others installed has to change, so that it follows own/spread.yaml.
+type Spread struct {
+	// Without are the flags that it must not have, each of which takes a value. Variables are those of the container that say the same.
+	Without   []string `yaml:"without"`
+	Variables []string `yaml:"variables"`
+	// With are the arguments that it needs instead.
+	With []string `yaml:"with"`
+	// UnlessSet are arguments that suit a wide network. They are added where the manifests say nothing about their flags.
+	UnlessSet []string `yaml:"unlessSet"`
 }
 
 // Names returns the names of the built-in profiles, sorted, without reading the profiles.

@@ -4,6 +4,7 @@
 //	              and the facts that others need too (Facts)
 //	base/         templates of the manifests that all clusters share; missing if the user provides them
 //	overlay/      templates of one cluster's overlay
+//	own/          templates of what an overlay adds to the user's own manifests (spec.spread)
 //
 // Beside them is shared/, with named parts that the templates of several profiles use. No other package contains the name of a
 // database. This one imports nothing from the project, so that all others can read it.

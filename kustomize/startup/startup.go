@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -41,6 +42,22 @@ type Start struct {
 	Container string
 	Known     profiles.Facts
 	Command   Command
+	variables variables
+}
+
+// Unspread returns the flags that keep the command from following spec.spread: those that it must not have, unless they say what the
+// profile says, and those that it lacks.
+func (s Start) Unspread() []string {
+	how := s.Known.Running.Spread
+	var out []string
+	for _, flag := range how.Without {
+		value, has := s.Command.Value([]string{flag})
+		at := slices.IndexFunc(how.With, func(argument string) bool { return strings.HasPrefix(argument, flag+"=") })
+		if at < 0 && has || at >= 0 && flag+"="+value != s.variables.expand(how.With[at]) {
+			out = append(out, flag)
+		}
+	}
+	return out
 }
 
 // Start finds the first container that starts a known database.
@@ -57,7 +74,7 @@ func startOf(container corev1.Container, known variables) (Start, bool) {
 	for _, command := range commandsOf(container, known) {
 		for _, facts := range profiles.All() {
 			if matches(facts.Running.Start, strings.Join(command, " ")) {
-				return Start{container.Name, facts, command}, true
+				return Start{container.Name, facts, command, known}, true
 			}
 		}
 	}

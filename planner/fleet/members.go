@@ -101,7 +101,7 @@ func (f crew) askMembers(in planner.Input) []planner.Observation {
 		if err != nil {
 			continue
 		}
-		members, err := planner.ReadMembers(in.Topology, *how, stdout)
+		members, err := planner.ReadMembers(in.Topology, *how, stdout, planner.States(in.Observed)...)
 		if err != nil {
 			f.violation("the members of the played database cannot be read: %v", err)
 			continue

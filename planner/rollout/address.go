@@ -100,7 +100,7 @@ func (s stepBase) tellAddresses(ctx context.Context, seen view, ids []regions.Re
 // changeAddress changes where the members look for a replica, if their list has another address.
 func (s stepBase) changeAddress(ctx context.Context, seen view, id regions.ReplicaID, list string) error {
 	how, db := s.Profile.Members.Address, s.database()
-	member, right, err := answers.ReadAddress(*how, list, db.host(id), s.Profile.SeedPort)
+	member, right, err := s.readAddress(seen, id, list)
 	if err != nil || right {
 		return err
 	}
@@ -113,6 +113,22 @@ func (s stepBase) changeAddress(ctx context.Context, seen view, id regions.Repli
 		return fmt.Errorf("%s: %w", detail, err)
 	}
 	return s.wrote("address of "+id.String(), "")
+}
+
+// readAddress finds a replica in the list of members: by its name, or by its address if others have named the members.
+func (s stepBase) readAddress(seen view, id regions.ReplicaID, list string) (member string, right bool, err error) {
+	how := *s.Profile.Members.Address
+	if s.Topology.Spec.Base != "" {
+		members, err := planner.ReadMembers(s.Topology, *s.Profile.Members.List, list, seen.all()...)
+		if err != nil {
+			return "", false, err
+		}
+		if len(members.Of(id)) == 0 {
+			return "", false, fmt.Errorf("no member has the address of %s", id)
+		}
+		how.Key, how.KeyValue = how.Member, members.Of(id)[0].ID
+	}
+	return answers.ReadAddress(how, list, s.database().host(id), s.Profile.SeedPort)
 }
 
 // anyoneAbout runs a hook about a replica: {host} is the replica's stable name, {target} its member. It tries one

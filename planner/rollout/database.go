@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -110,7 +109,7 @@ func (d database) exec(ctx context.Context, id regions.ReplicaID, argv []string,
 // advertises. If the topology gives another name to the next pod, this one may not know it yet.
 func (d database) dialled(id regions.ReplicaID) string {
 	v, _ := d.fleet.look()
-	return cmp.Or(planner.HostsNow(d.Topology, v.states[id.Cluster])[id], d.host(id))
+	return planner.HostNow(d.Topology, v.states[id.Cluster], id)
 }
 
 // host is a replica's stable name, as hooks use it.

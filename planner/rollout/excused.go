@@ -14,7 +14,7 @@ import (
 type excused struct {
 	mu    sync.Mutex
 	steps map[regions.ReplicaID][]string // those that have not ended
-	later map[regions.ReplicaID][]string // the same for replicas that are replaced after another one, until their turn comes
+	later map[regions.ReplicaID][]string // the same for replicas that are replaced after another one or leave last, until their turn comes
 	leave regions.Departures             // for the picture
 }
 
@@ -26,7 +26,7 @@ func (e *excused) expect(plan *planner.Plan) {
 			continue
 		}
 		for _, id := range s.Payload.Targets {
-			if s.Payload.Replaces && len(e.steps) > 0 && e.steps[id] == nil {
+			if s.Payload.Last || e.later[id] != nil || s.Payload.Replaces && len(e.steps) > 0 && e.steps[id] == nil {
 				e.later[id] = append(e.later[id], s.ID)
 			} else {
 				e.steps[id] = append(e.steps[id], s.ID)

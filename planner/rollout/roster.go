@@ -87,7 +87,8 @@ func (r roster) ask(ctx context.Context, id regions.ReplicaID) (regions.Database
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", id, err)
 	}
-	return planner.ReadMembers(r.Topology, how, result.Stdout)
+	watched, _ := r.fleet.look()
+	return planner.ReadMembers(r.Topology, how, result.Stdout, watched.all()...)
 }
 
 // until looks at all clusters and reads the list, again and again, until do has no more reason to look again (notYet).

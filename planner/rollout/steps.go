@@ -21,6 +21,7 @@ func ways() []way {
 		{planner.KindApply, "", func(b stepBase) action { return applyStep{b} }},
 		{planner.KindCredentials, "", func(b stepBase) action { return credentialsStep{b} }},
 		{planner.KindVerifyDNS, "", namesAction},
+		{planner.KindReach, "", reachAction},
 		{planner.KindInit, "", func(b stepBase) action { return initStep{b} }},
 		{planner.KindPartition, "", partitionAction},
 		{planner.KindReplace, "", replaceAction},

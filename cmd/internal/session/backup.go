@@ -142,7 +142,7 @@ func (q questions) askAnyReplica(ctx context.Context, observed []planner.Observa
 			continue
 		}
 		var stdout string
-		if stdout, err = q.w.askDatabase(ctx, state.Pods[up].ID, hook); err == nil {
+		if stdout, err = q.w.askDatabase(ctx, state, state.Pods[up].ID, hook); err == nil {
 			return stdout, nil
 		}
 	}

@@ -86,7 +86,7 @@ func askFigures(ctx context.Context, w *Clusters, state regions.ClusterState, ho
 	if up < 0 {
 		return errors.New("no replica is ready to be asked")
 	}
-	stdout, err := w.askDatabase(ctx, state.Pods[up].ID, hook)
+	stdout, err := w.askDatabase(ctx, state, state.Pods[up].ID, hook)
 	switch {
 	case mayNotAsk(err):
 		return errors.New("the database may not be asked (pods/exec)")

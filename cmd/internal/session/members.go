@@ -25,9 +25,9 @@ func AskMembers(ctx context.Context, w *Clusters, observed []planner.Observation
 			continue
 		}
 		group.Go(func() {
-			stdout, err := w.askDatabase(ctx, state.Pods[up].ID, how.Hook)
+			stdout, err := w.askDatabase(ctx, state, state.Pods[up].ID, how.Hook)
 			if err == nil {
-				said[i], err = planner.ReadMembers(w.Topology, *how, stdout)
+				said[i], err = planner.ReadMembers(w.Topology, *how, stdout, states...)
 			}
 			if err != nil {
 				w.Log.DebugContext(ctx, "the database did not list its members", "cluster", state.Cluster, "err", err)

@@ -60,7 +60,7 @@ func (w *Clusters) askReplication(ctx context.Context, state regions.ClusterStat
 	if now.Sub(w.replication.at) >= replicationAge {
 		w.replication.rules, w.replication.at = nil, now
 	}
-	stdout, err := w.askDatabase(ctx, state.Pods[up].ID, *hook)
+	stdout, err := w.askDatabase(ctx, state, state.Pods[up].ID, *hook)
 	if err == nil {
 		w.replication.rules, err = answers.ReadRules(hooks, stdout)
 	}
@@ -70,10 +70,10 @@ func (w *Clusters) askReplication(ctx context.Context, state regions.ClusterStat
 }
 
 // askDatabase runs a command that changes nothing in a replica, and returns what it prints.
-func (w *Clusters) askDatabase(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) (string, error) {
+func (w *Clusters) askDatabase(ctx context.Context, state regions.ClusterState, id regions.ReplicaID, hook kustomize.Hook) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, askingPatience)
 	defer cancel()
-	result, err := PodsPort{w}.Exec(ctx, id, hook.Command(planner.Host(w.Topology, id), w.Profile.SeedPort))
+	result, err := PodsPort{w}.Exec(ctx, id, hook.Command(planner.HostNow(w.Topology, state, id), w.Profile.SeedPort))
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("%s: exit %d: %s", id, result.ExitCode, strings.TrimSpace(result.Stderr))
 	}
@@ -97,7 +97,7 @@ func (w *Clusters) askObstacles(ctx context.Context, observed []planner.Observat
 		var group sync.WaitGroup
 		for i, ask := range asks {
 			group.Go(func() {
-				stdout, err := w.askDatabase(ctx, state.Pods[up].ID, ask.Hook)
+				stdout, err := w.askDatabase(ctx, state, state.Pods[up].ID, ask.Hook)
 				found[i] = ask.Answer(stdout, err, away...)
 			})
 		}

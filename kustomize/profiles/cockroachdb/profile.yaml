@@ -55,6 +55,9 @@ running:
   advertised: [--advertise-host, --advertise-addr]
   hostname: true # pkg/base/addr_validation.go
   listens: [--port, --listen-addr, --sql-addr, --advertise-port]
+  spread:
+    without: [--advertise-host, --advertise-addr, --advertise-sql-addr, --locality-advertise-addr, --join, --locality]
+    with: [--advertise-addr=$(QUORATE_HOST), --join=$(QUORATE_JOIN), --locality=$(QUORATE_LOCALITY)]
 
 # Every second release from v24.2 on is an Innovation release, which may be left out; all others are Regular ones, which may not
 # (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "Compatible versions", and "CockroachDB Releases"). These are the
@@ -179,6 +182,12 @@ hooks:
     # variable that they do not know, and go on (pkg/sql/pgwire/server.go, loadParameter); SET would fail there.
     argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT crdb_internal.cluster_id()"]
     value: '(?m)^"?([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})"?\s*$'
+    timeout: 30s
+
+  # A session is served by the node that was dialled.
+  who:
+    argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT crdb_internal.cluster_id(), crdb_internal.node_id()"]
+    value: '(?m)^([0-9a-f-]{36},\d+)\s*$'
     timeout: 30s
 
   gate:

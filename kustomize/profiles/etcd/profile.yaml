@@ -15,6 +15,7 @@ seedPort: 2379
 
 topology:
   dataChecks: true
+  ownBase: true
   # etcd warns of more than 8 GiB as it starts (server/storage/quota.go). A defragmentation writes a second file beside the first, and so
   # does a snapshot from the leader; the write-ahead log has five files of 64 MB, and some more between two snapshots.
   dataQuota: {flag: --quota-backend-bytes, default: 2Gi, suggested: 8Gi, copies: 2, beside: 512Mi}
@@ -127,6 +128,12 @@ running:
   # Every flag has a variable (server/etcdmain/help.go).
   advertised: [--initial-advertise-peer-urls]
   advertisedIn: [ETCD_INITIAL_ADVERTISE_PEER_URLS]
+  # own/spread.yaml sets all of it by variables, and etcd exits if a flag is there too (pkg/flags/flag.go, verifyEnv).
+  spread:
+    without: [--name, --initial-advertise-peer-urls, --advertise-client-urls, --listen-peer-urls, --listen-client-urls, --initial-cluster, --initial-cluster-state, --discovery, --discovery-srv]
+    variables: [ETCD_NAME, ETCD_INITIAL_ADVERTISE_PEER_URLS, ETCD_ADVERTISE_CLIENT_URLS, ETCD_LISTEN_PEER_URLS, ETCD_LISTEN_CLIENT_URLS, ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_DISCOVERY, ETCD_DISCOVERY_SRV]
+    # As in base/statefulset.yaml.
+    unlessSet: [--heartbeat-interval=250, --election-timeout=2500]
 
 # What `quorate client` runs (etcd.io, "Interacting with etcd").
 client:
@@ -141,6 +148,11 @@ hooks:
   clusterID:
     argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", endpoint, status, --write-out=json]
     value: '"cluster_id":([1-9][0-9]*)'
+    timeout: 15s
+
+  who:
+    argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://{host}:{port}", endpoint, status, --write-out=json]
+    value: '("cluster_id":[1-9][0-9]*,"member_id":[1-9][0-9]*)'
     timeout: 15s
 
   # Reads are linearizable unless they ask for less, and those need most members (etcd.io, "KV API guarantees").
@@ -249,6 +261,8 @@ hooks:
         rows: members
         key: name
         keyValue: "{pod}.{cluster}"
+        # Others give their members any names. A member publishes this itself as it starts, so it changes with its pod.
+        ownKey: {key: clientURLs, keyAfter: "://", keyValue: '{host}:{port}"]'}
         exact: true
         mustBeEmpty: [isLearner]
         sameEverywhere: [ID, peerURLs, clientURLs]

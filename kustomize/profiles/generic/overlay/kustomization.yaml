@@ -66,6 +66,13 @@ patches:
               - name: {{scalar .Container}}
                 image: {{scalar $.Image}}
 {{- end}}
+{{- if $.Spread}}
+  - target:
+      group: apps
+      kind: StatefulSet
+      name: {{scalar .NamePattern}}
+    path: spread.yaml
+{{- end}}
 {{- end}}
 {{- if .Patches}}
 {{.Patches}}

@@ -1,0 +1,109 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// reachPatience is how long names may take to reach the resolvers of the pods, which may have heard a moment ago that there are none.
+const reachPatience = 2 * time.Minute
+
+// reachStep proves from inside the replicas that their names in the zone lead to them, with certificates that hold for these names.
+type reachStep struct{ stepBase }
+
+func reachAction(b stepBase) action {
+	if b.Profile.Hooks.Who == nil {
+		return nil
+	}
+	return reachStep{b}
+}
+
+// call is one question: a replica dials a name, at which another one has to answer.
+type call struct {
+	from, to regions.ReplicaID
+	name     string
+}
+
+// calls lets every replica dial the next one, which tries each resolver and each certificate, and the first one dial the seeds.
+func (r reachStep) calls() []call {
+	targets := r.step.Payload.Targets
+	var out []call
+	for i, from := range targets {
+		to := targets[(i+1)%len(targets)]
+		out = append(out, call{from, to, r.database().host(to)})
+	}
+	for slot, to := range r.Slots {
+		if slices.Contains(targets, to) && !r.Topology.ListsMembers() {
+			out = append(out, call{targets[0], to, strings.TrimSuffix(dns.SlotName(r.Topology.Spec.DNS.Zone, slot), ".")})
+		}
+	}
+	return out
+}
+
+func (r reachStep) perform(ctx context.Context) error {
+	err := r.waits().poll(ctx, wait{
+		clusters: r.clusters(), deadline: min(r.timeout(), reachPatience), recheck: electionRecheck, yields: true,
+		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+			seen := r.observeAll(ctx, r.clusters())
+			if missing := r.names().missing(ctx, seen, r.step.Payload.Targets); len(missing) > 0 {
+				return missing, nil
+			}
+			return r.unanswered(ctx, seen), nil
+		},
+	})
+	if err != nil && ctx.Err() == nil && !r.stopping(ctx) {
+		return fmt.Errorf("%w; no replica has a new name by this run. The pods that run now must be able to look the zone up through "+
+			"their cluster's DNS (`quorate dns stub`), and certificates must hold for the new names (`quorate certs check`)", err)
+	}
+	return err
+}
+
+// unanswered makes all calls, and says which did not reach the right replica.
+func (r reachStep) unanswered(ctx context.Context, seen view) []string {
+	calls := r.calls()
+	missing := make([]string, len(calls))
+	group := r.Clock.Group()
+	group.SetLimit(applyParallel)
+	for i, c := range calls {
+		group.Go(func() error { missing[i] = r.answers(ctx, seen, c); return nil })
+	}
+	_ = group.Wait() // each fills its own slot
+	return slices.DeleteFunc(missing, func(text string) bool { return text == "" })
+}
+
+// answers compares who answers at the name with who the replica says that it is.
+func (r reachStep) answers(ctx context.Context, seen view, c call) string {
+	own, err := r.who(ctx, c.to, planner.HostNow(r.Topology, seen.states[c.to.Cluster], c.to))
+	if err != nil {
+		return fmt.Sprintf("%s to say who it is (%v)", c.to, err)
+	}
+	switch got, err := r.who(ctx, c.from, c.name); {
+	case err != nil:
+		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
+	case got != own:
+		return fmt.Sprintf("%s to find %s at %s, where another one answers", c.from, c.to, c.name)
+	}
+	return ""
+}
+
+// who asks, from inside a replica, which member of which database answers at a name.
+func (r reachStep) who(ctx context.Context, from regions.ReplicaID, name string) (string, error) {
+	hook := r.Profile.Hooks.Who
+	result, err := r.database().exec(ctx, from, hook.Command(name, r.Profile.SeedPort), hook.TimeoutDuration())
+	if err != nil {
+		return "", err
+	}
+	who, err := hook.Extract(result.Stdout)
+	if err != nil {
+		return "", fmt.Errorf("exit %d: %s", result.ExitCode, cmp.Or(refusal(result), "no answer"))
+	}
+	return who, nil
+}

@@ -1,0 +1,179 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
+)
+
+// A database that was installed for one cluster has names that mean other pods in every other cluster. With spec.spread its replicas
+// first get their names in the zone, in an ordinary update, and only then do others join. Those that are too many are updated like all
+// others, since the new ones must reach them, and leave last.
+
+// toRename returns the replicas that still run under names of their own cluster.
+func toRename(pic *picture) []regions.ReplicaID {
+	if !regions.Spreads(pic.Topology) {
+		return nil
+	}
+	var out []regions.ReplicaID
+	for _, state := range pic.answers {
+		hosts := HostsNow(pic.Topology, state)
+		for _, id := range Expected(state) {
+			if hosts[id] != Host(pic.Topology, id) {
+				out = append(out, id)
+			}
+		}
+	}
+	return out
+}
+
+// onTheWay reports whether a plan takes the database further over its regions. A member that is half out has to go first, and so do
+// those of a cluster that leaves.
+func onTheWay(pic *picture) bool {
+	moves := regions.Moving(pic.answers...)
+	half := func(kind regions.MoveKind) bool {
+		return slices.ContainsFunc(moves, func(m regions.Move) bool { return m.Kind == kind })
+	}
+	if !regions.Spreads(pic.Topology) || !pic.initialised || half(regions.MoveLeaves) || len(pic.leavers) > 0 {
+		return false
+	}
+	return len(toRename(pic)) > 0 || grows(pic) || half(regions.MoveJoins) || missingVoters(pic)
+}
+
+// promiseOnTheWay lowers what is promised during restarts to what the replicas that there are can keep: the regions that the topology
+// counts on come later.
+func promiseOnTheWay(pic *picture, d *draft) {
+	p, layout := &d.plan.Promise, d.members.Layout
+	if !pic.spreading || layout.Model == regions.ModelNone {
+		return
+	}
+	failures := append([]regions.Failure{regions.FailureNone}, regions.Failures()...)
+	at := slices.Index(failures, p.WhileUpdating)
+	for at > 0 && slices.ContainsFunc(layout.Members, func(m regions.Member) bool {
+		return !layout.Exposure(map[regions.ReplicaID]bool{m.ID: true}).Survives[failures[at]]
+	}) {
+		at--
+	}
+	if at >= 0 && failures[at] != p.WhileUpdating {
+		d.note(fmt.Sprintf("survive.whileUpdating counts on replicas that are not there yet: until they are, it is %s instead of %s, as "+
+			"it has been", failures[at], p.WhileUpdating))
+		p.WhileUpdating = failures[at]
+	}
+}
+
+// refuseUnspread refuses manifests with which a replica would not get its name in the zone, or would not start.
+func refuseUnspread(pic *picture, d *draft) {
+	if !regions.Spreads(pic.Topology) {
+		return
+	}
+	for _, p := range pic.pools() {
+		if why := unspread(pic, p); why != "" {
+			d.refuse(Refusal{
+				Code: "not-spread", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s %s", p.site.name, p.name, why),
+				Hint: "`quorate adopt --into` writes a component that changes its command; name that under spec.components",
+			})
+			return
+		}
+	}
+}
+
+func unspread(pic *picture, p *pool) string {
+	set, c := p.site.desiredSet(p.name), p.site.cluster
+	pods, err := startup.Of(podTemplate(set), textAt(set, "spec.serviceName"), c.Namespace, c.DNSDomain())
+	if set == nil || err != nil {
+		return "" // checked elsewhere
+	}
+	start, found := pods.Start()
+	if !found {
+		return "has no command by which quorate could tell how " + pic.Profile.Running.Title + " starts"
+	}
+	if left := start.Unspread(); len(left) > 0 {
+		return "still has its own " + strings.Join(left, ", ")
+	}
+	want := Host(pic.Topology, p.id(0))
+	if a := advertisedBy(pic.Topology, c, podTemplate(set), pods.Service)(p.id(0)).addresses; len(a) != 1 || a[0].Host != want {
+		return "would not have " + p.id(0).Pod() + " advertise " + want
+	}
+	return ""
+}
+
+// proveNames has the replicas that run reach one another under their new names before any of them depends on that.
+func proveNames(pic *picture, d *draft) {
+	if len(toRename(pic)) == 0 || pic.Profile.Hooks.Who == nil {
+		return
+	}
+	var running []regions.ReplicaID
+	for _, p := range pic.pools() {
+		running = append(running, p.firstReplicas(p.replicas())...)
+	}
+	why := "asked from inside, before anybody uses them"
+	if pic.Topology.Secure() {
+		why += "; their certificates have to hold for these names too"
+	}
+	d.link(Step{
+		ID: "reach", Kind: KindReach, Summary: "the replicas reach one another under their names in " + pic.Topology.Spec.DNS.Zone,
+		Why: why, Payload: Payload{Targets: running},
+	})
+}
+
+// noteTheWay says what it costs, and what stays as it is.
+func noteTheWay(pic *picture, d *draft) {
+	if !pic.spreading {
+		return
+	}
+	if costs := costsOf(pic, d.plan); len(costs) > 0 {
+		d.note("spreading the database costs: " + strings.Join(costs, "; "))
+	}
+	switch {
+	case len(toRename(pic)) == 0 || pic.Topology.Secure():
+	case pic.Profile.Certificates.Optional:
+		d.note("the replicas have no certificates, and talk in plain text between the regions too; they can be given some afterwards, in " +
+			"runs of their own")
+	default:
+		d.note("the replicas have no certificates, and talk in plain text between the regions too; this cannot be changed later, except " +
+			"by moving the data into another database")
+	}
+}
+
+func costsOf(pic *picture, p *Plan) []string {
+	var out []string
+	restarts, added, disks, bytes := 0, 0, 0, int64(0)
+	for _, s := range p.Steps {
+		restarts += len(s.Disrupts)
+	}
+	for _, s := range pic.sites {
+		for _, v := range s.newVolumes() {
+			disks, bytes = disks+1, bytes+regions.Bytes(v.Size)
+		}
+		for _, pool := range s.pools {
+			added += max(0, pool.want-pool.created)
+		}
+	}
+	if restarts > 0 {
+		out = append(out, count(restarts, "restart")+", one at a time")
+	}
+	if added > 0 {
+		out = append(out, copiesText(pic, added))
+	}
+	if disks > 0 {
+		out = append(out, fmt.Sprintf("%s of %s in all", count(disks, "new disk"), regions.SizeText(bytes)))
+	}
+	if n := len(p.Removed()); n > 0 {
+		out = append(out, "the disks of "+replicaCount(n)+" that leave are kept until you delete them")
+	}
+	return out
+}
+
+// copiesText says how much data goes to the new replicas, which is between regions.
+func copiesText(pic *picture, added int) string {
+	text := fmt.Sprintf("all data is copied over the wide network, once for each of %s", count(added, "new replica"))
+	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
+		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())
+		text = fmt.Sprintf("about %.1f times the data is copied over the wide network, to %s", float64(voters*added)/float64(all),
+			count(added, "new replica"))
+	}
+	return text
+}
