@@ -15,6 +15,7 @@ type connection struct {
 	Arguments  []string `yaml:"arguments"`  // the element {arguments} of a list is replaced by all of them
 }
 
+// argumentsItem may have a prefix, which takes the place of the dashes: --dest-{arguments} makes --dest-cert of --cert.
 const argumentsItem = "{arguments}"
 
 // reach says how commands reach the replicas of a topology.
@@ -66,8 +67,11 @@ func (c connection) within(directory string) connection {
 func (c connection) write(node *yaml.Node, in *strings.Replacer) {
 	var content []*yaml.Node
 	for _, child := range node.Content {
-		if node.Kind == yaml.SequenceNode && child.Value == argumentsItem {
+		if prefix, found := strings.CutSuffix(child.Value, argumentsItem); found && node.Kind == yaml.SequenceNode {
 			for _, argument := range c.Arguments {
+				if prefix != "" {
+					argument = prefix + strings.TrimLeft(argument, "-")
+				}
 				content = append(content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: argument})
 			}
 			continue

@@ -44,6 +44,8 @@ type Profile struct {
 	// Client is the program in the database's container with which people work by hand; nil: none is known. No plan depends on it,
 	// so it is not part of the definition that a saved plan was made with.
 	Client *Client `yaml:"client" json:"-"`
+	// Shadowing says how commands get by variables that others have set for the client; nil: its flags win. No plan depends on it either.
+	Shadowing *Shadowing `yaml:"shadowing" json:"-"`
 	// Certificates, Topology and Running are read by other packages, as profiles.Facts.
 	Certificates profiles.Certificates `yaml:"certificates"`
 	Topology     profiles.Topology     `yaml:"topology"`
@@ -216,6 +218,7 @@ func (p Profile) check() error {
 			all = multierror.Append(all, errors.New(place+": value is missing"))
 		}
 	}
+	all = multierror.Append(all, p.Shadowing.check("shadowing", p.SeedPort)...)
 	if g := p.Hooks.Gate; g != nil {
 		all = multierror.Append(all, g.check("hooks.gate", p.SeedPort)...)
 	}

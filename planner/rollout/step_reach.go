@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,14 +83,32 @@ func (r reachStep) unanswered(ctx context.Context, seen view) []string {
 // answers compares who answers at the name with who the replica says that it is.
 func (r reachStep) answers(ctx context.Context, seen view, c call) string {
 	own, err := r.who(ctx, c.to, planner.HostNow(r.Topology, seen.states[c.to.Cluster], c.to))
-	if err != nil {
+	if err != nil && !errors.Is(err, errShadowed) {
 		return fmt.Sprintf("%s to say who it is (%v)", c.to, err)
 	}
 	switch got, err := r.who(ctx, c.from, c.name); {
+	case errors.Is(err, errShadowed):
+		return r.anybodyAnswers(ctx, c)
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
-	case got != own:
+	case got != own && own != "":
 		return fmt.Sprintf("%s to find %s at %s, where another one answers", c.from, c.to, c.name)
+	}
+	return ""
+}
+
+// errShadowed: a variable of the container keeps the client from being told whom to ask.
+var errShadowed = errors.New("the container says whom its client asks")
+
+// anybodyAnswers is the proof that is left then: the name servers give the replica's address, and from inside a member answers at the name.
+func (r reachStep) anybodyAnswers(ctx context.Context, c call) string {
+	hook := r.Profile.Shadowing.Answers
+	result, err := r.database().exec(ctx, c.from, hook.Command(c.name, r.Profile.SeedPort), hook.TimeoutDuration())
+	switch {
+	case err != nil:
+		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
+	case !hook.Done(result.Stderr + result.Stdout):
+		return fmt.Sprintf("%s to reach %s (exit %d: %s)", c.from, c.name, result.ExitCode, cmp.Or(refusal(result), "no answer"))
 	}
 	return ""
 }
@@ -100,6 +119,9 @@ func (r reachStep) who(ctx context.Context, from regions.ReplicaID, name string)
 	result, err := r.database().exec(ctx, from, hook.Command(name, r.Profile.SeedPort), hook.TimeoutDuration())
 	if err != nil {
 		return "", err
+	}
+	if r.Profile.Shadowing.Flag(result.Stderr) != "" {
+		return "", errShadowed
 	}
 	who, err := hook.Extract(result.Stdout)
 	if err != nil {

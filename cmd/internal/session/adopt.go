@@ -74,7 +74,7 @@ func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topolog
 	}
 	ctx, cancel := context.WithTimeout(ctx, profile.Hooks.ClusterID.TimeoutDuration())
 	defer cancel()
-	result, err := opened[id.Cluster].Exec(ctx, kube.ExecRequest{
+	result, _, err := unshadowed(ctx, opened[id.Cluster].Exec, profile.Shadowing, kube.ExecRequest{
 		Namespace: clusters[0].Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
 		Argv: profile.Hooks.ClusterID.Command(planner.Host(t, id), profile.SeedPort),
 	})

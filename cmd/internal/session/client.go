@@ -106,6 +106,9 @@ func (w *Clusters) Work(ctx context.Context, seat Seat, streams kube.Streams, wo
 	c, scope := w.at(seat.ID.Cluster)
 	argv := seat.Profile.Client.Command(planner.Host(w.Topology, seat.ID), seat.Profile.SeedPort, words...)
 	request := kube.ExecRequest{Namespace: scope.Namespace, Pod: seat.ID.Pod(), Container: scope.Container, Argv: argv}
+	if w.Topology.Spec.Base != "" {
+		request.Argv = unshadowedClient(ctx, c.Exec, seat.Profile, planner.Host(w.Topology, seat.ID), request)
+	}
 	code, err := c.Attach(ctx, request, streams)
 	if mayNotAsk(err) {
 		err = failure.Advise(err, fmt.Sprintf("an administrator can grant the rights that `quorate rbac --mode %s --cluster %s "+

@@ -112,7 +112,7 @@ func (p PodsPort) Delete(ctx context.Context, cluster string, pod regions.PodSta
 // Exec runs a command in a replica.
 func (p PodsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
 	c, scope := p.w.at(id.Cluster)
-	result, err := c.Exec(ctx, kube.ExecRequest{
+	result, _, err := unshadowed(ctx, c.Exec, p.w.Profile.Shadowing, kube.ExecRequest{
 		Namespace: scope.Namespace, Pod: id.Pod(), Container: scope.Container, Argv: argv,
 	})
 	return rollout.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr, ExitCode: result.ExitCode}, err

@@ -131,7 +131,8 @@ running:
   # own/spread.yaml sets all of it by variables, and etcd exits if a flag is there too (pkg/flags/flag.go, verifyEnv).
   spread:
     without: [--name, --initial-advertise-peer-urls, --advertise-client-urls, --listen-peer-urls, --listen-client-urls, --initial-cluster, --initial-cluster-state, --discovery, --discovery-srv]
-    variables: [ETCD_NAME, ETCD_INITIAL_ADVERTISE_PEER_URLS, ETCD_ADVERTISE_CLIENT_URLS, ETCD_LISTEN_PEER_URLS, ETCD_LISTEN_CLIENT_URLS, ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_DISCOVERY, ETCD_DISCOVERY_SRV]
+    # ETCDCTL_ENDPOINTS has the former name, and without it etcdctl asks its own member.
+    variables: [ETCDCTL_ENDPOINTS, ETCD_NAME, ETCD_INITIAL_ADVERTISE_PEER_URLS, ETCD_ADVERTISE_CLIENT_URLS, ETCD_LISTEN_PEER_URLS, ETCD_LISTEN_CLIENT_URLS, ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_DISCOVERY, ETCD_DISCOVERY_SRV]
     # As in base/statefulset.yaml.
     unlessSet: [--heartbeat-interval=250, --election-timeout=2500]
 
@@ -139,6 +140,18 @@ running:
 client:
   argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}"]
   example: put greeting hello
+
+# etcdctl exits if a flag has a variable too (pkg/flags/flag.go, verifyEnv), and the manifest on etcd.io sets ETCDCTL_ENDPOINTS.
+shadowing:
+  says: 'conflicting environment variable.*"environment-variable":"ETCDCTL_(\w+)"'
+  address: --endpoints
+  own: "://127.0.0.1:"
+  # The one command that takes an address in another way. It logs in there, and then ends over the two prefixes, before it copies anything
+  # (ctlv3/command/make_mirror_command.go). Tried with v3.6.16 and v3.7.3.
+  answers:
+    argv: [/usr/local/bin/etcdctl, "{arguments}", make-mirror, "--dest-{arguments}", "--dest-user=quorate:none", --dest-prefix=quorate, --no-dest-prefix, "{scheme}://{host}:{port}"]
+    alreadyDone: 'etcdserver: authentication (is not enabled|failed)'
+    timeout: 15s
 
 # argv only, run inside the database's container: the image has no shell. The address
 # is the member's own, so that what one member says is its own view.

@@ -1,0 +1,50 @@
+package session
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/regions/kube"
+)
+
+// etcdctlWith refuses flags for which there are variables in the words of v3.6.16, and otherwise prints its arguments.
+func etcdctlWith(variables ...string) execFunc {
+	return func(_ context.Context, r kube.ExecRequest) (kube.ExecResult, error) {
+		for _, arg := range r.Argv {
+			flag, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
+			if name := "ETCDCTL_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")); slices.Contains(variables, name) {
+				return kube.ExecResult{ExitCode: 1, Stderr: `{"level":"fatal","msg":"conflicting environment variable is shadowed by ` +
+					`corresponding command-line flag (either unset environment variable or disable flag))","environment-variable":"` +
+					name + `"}`}, nil
+			}
+		}
+		return kube.ExecResult{Stdout: strings.Join(r.Argv[1:], " ")}, nil
+	}
+}
+
+func TestVariablesOfTheContainerStandInForFlags(t *testing.T) {
+	p, err := kustomize.LoadProfile("etcd")
+	assert.NilError(t, err)
+	const own, other = "--endpoints=http://127.0.0.1:2379", "--endpoints=http://etcd-1.eu1.example.com:2379"
+	for name, c := range map[string]struct {
+		variables  []string
+		given, ran string
+	}{
+		"none":                          {nil, own + " get a", own + " get a"},
+		"the address":                   {[]string{"ETCDCTL_ENDPOINTS"}, own + " get a", "get a"},
+		"several":                       {[]string{"ETCDCTL_CERT", "ETCDCTL_DIAL_TIMEOUT"}, "--cert=a --cacert=b --dial-timeout=1s", "--cacert=b"},
+		"not for another one's address": {[]string{"ETCDCTL_ENDPOINTS"}, other + " get a", ""},
+	} {
+		request := kube.ExecRequest{Argv: strings.Fields("etcdctl " + c.given)}
+		result, _, err := unshadowed(t.Context(), etcdctlWith(c.variables...), p.Shadowing, request)
+		assert.NilError(t, err)
+		assert.Equal(t, result.Stdout, c.ran, name)
+	}
+	request := kube.ExecRequest{Argv: p.Client.Command("", p.SeedPort, "get", "a")}
+	assert.DeepEqual(t, unshadowedClient(t.Context(), etcdctlWith("ETCDCTL_ENDPOINTS"), p, "", request)[1:], []string{"get", "a"})
+}
