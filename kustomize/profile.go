@@ -80,6 +80,8 @@ type Hooks struct {
 	Handover *Handover `yaml:"handover"`
 	// Replication reads and sets the number of voters that the data has.
 	Replication *Replication `yaml:"replication"`
+	// Placement counts the ranges that depend on one region. It only reads, like Who.
+	Placement *Placement `yaml:"placement" json:"-"`
 	// Voters says how many members vote, for a database with a single group.
 	Voters *Voters `yaml:"voters"`
 	// Backup reads when the latest backup ended, in seconds since 1970. It finds no value if there is no backup.
@@ -232,6 +234,7 @@ func (p Profile) check() error {
 		all = multierror.Append(all, v.check("hooks.voters", p.SeedPort)...)
 	}
 	all = multierror.Append(all, p.Hooks.checkDrills(p.SeedPort)...)
+	all = multierror.Append(all, p.Hooks.checkPlacement(p.SeedPort)...)
 	if p.Client != nil && len(p.Client.Argv) == 0 {
 		all = multierror.Append(all, errors.New("client.argv is empty"))
 	}

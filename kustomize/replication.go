@@ -1,6 +1,7 @@
 package kustomize
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -45,6 +46,24 @@ func (r Replication) check(place string, port int) []error {
 	}
 	if r.Name == "" || r.Rule == "" || r.Default == "" || len(r.Voters) == 0 || r.Fresh < 1 {
 		errs = append(errs, fmt.Errorf("%s: name, rule, voters, default and fresh are all needed", place))
+	}
+	return errs
+}
+
+// Placement is a command whose value is the number of ranges that would lose their quorum with one region.
+type Placement struct {
+	Hook `yaml:",inline"`
+	// Internal is the number of voters that the database gives its own data, whatever the rules of the users say.
+	Internal int `yaml:"internal"`
+}
+
+func (h Hooks) checkPlacement(port int) []error {
+	if h.Placement == nil {
+		return nil
+	}
+	errs := h.Placement.check("hooks.placement", port)
+	if h.Placement.Value == "" || h.Placement.Internal < 1 || h.Replication == nil {
+		errs = append(errs, errors.New("hooks.placement: value, internal and hooks.replication are all needed"))
 	}
 	return errs
 }

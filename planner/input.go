@@ -26,6 +26,8 @@ type Input struct {
 	// Replication has the rules by which the database places its voters, as the database reported them (ReadReplication). It is
 	// empty if the database was not asked or did not say.
 	Replication []regions.Replication
+	// Placing is how far the database has spread its data over the regions; nil: it was not asked (PlacementAsks).
+	Placing *regions.Placing
 	// Obstacles says, in sentences, what would keep an upgrade from being completed, as the database reported it (UpgradeAsks).
 	Obstacles []string
 	// Rotation says which certificates people want replaced; empty: only those that are due.

@@ -43,7 +43,7 @@ func (d *draft) promise(pic *picture) {
 		if slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool { return len(s.Pods) > 0 }) {
 			p.Basis = basisLive
 		}
-		p.Replication = regions.Kinds(pic.Replication)
+		p.Replication = regions.Kinds(Rules(pic.Input))
 		d.members.Layout.Replication = p.Replication
 	}
 	shown := d.members
@@ -107,6 +107,8 @@ func (d *draft) promiseHint(e regions.Exposure) string {
 	switch {
 	case !e.Available():
 		return "add replicas or regions, and let them become ready, before this one is taken down"
+	case found && weakest.Placing != nil:
+		return "run `quorate apply` first, which waits until the database has spread its data; `quorate status` says how far it is"
 	case found && weakest.OneRegion:
 		return "have the database spread " + weakest.Of + " over the regions, or lower survive.whileUpdating"
 	case found:
@@ -123,6 +125,8 @@ func (d *draft) weakestText() string {
 	switch {
 	case !found:
 		return ""
+	case weakest.Placing != nil:
+		return " (the database has " + weakest.Of + ")"
 	case weakest.OneRegion:
 		return fmt.Sprintf(" (the database keeps all %d voters of %s in one region)", weakest.Voters, weakest.Of)
 	}

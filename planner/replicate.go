@@ -77,12 +77,17 @@ func addVoters(pic *picture, d *draft) {
 // countRaised computes the exposure of all steps that take replicas down with the voters that the plan's first steps add.
 // Voters that are added late only count for the next plan, since a run applies the same rules to all its steps.
 func countRaised(pic *picture, d *draft) {
+	d.members.Layout.Replication = raisedRules(pic)
+	d.plan.Promise.Replication = d.members.Layout.Replication
+}
+
+// raisedRules returns the rules of the database once it has the voters that it lacks.
+func raisedRules(pic *picture) []regions.Replication {
 	rules := slices.Clone(pic.Replication)
 	for i := range rules {
 		if rules[i].Of == pic.Profile.Hooks.Replication.Default {
 			rules[i].Voters = pic.Topology.Spec.Survive.Voters
 		}
 	}
-	d.members.Layout.Replication = regions.Kinds(rules)
-	d.plan.Promise.Replication = d.members.Layout.Replication
+	return regions.Kinds(rules)
 }

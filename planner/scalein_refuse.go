@@ -111,7 +111,9 @@ func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 	if begun || d.members.Layout.Model == regions.ModelNone {
 		return
 	}
-	exposure := d.members.Layout.Exposure(nil)
+	layout := d.members.Layout
+	layout.Replication = regions.Placed(layout.Replication) // ranges that are not spread yet are no reason to keep a member
+	exposure := layout.Exposure(nil)
 	reason := BreaksPromise(exposure, d.plan.Promise.WhileUpdating)
 	if promise := d.plan.Promise.Failure; last && promise != "" && promise != regions.FailureNone && !exposure.Survives[promise] {
 		reason = fmt.Sprintf("survive.failure promises that any %s can fail safely, and afterwards %s", promise, exposure)

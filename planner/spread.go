@@ -40,7 +40,12 @@ func onTheWay(pic *picture) bool {
 	if !regions.Spreads(pic.Topology) || !pic.initialised || half(regions.MoveLeaves) || len(pic.leavers) > 0 {
 		return false
 	}
-	return len(toRename(pic)) > 0 || grows(pic) || half(regions.MoveJoins) || missingVoters(pic)
+	return lacksPlaces(pic) || half(regions.MoveJoins) || awaitsPlaces(pic)
+}
+
+// lacksPlaces reports whether the database cannot spread its data by itself yet.
+func lacksPlaces(pic *picture) bool {
+	return len(toRename(pic)) > 0 || grows(pic) || missingVoters(pic)
 }
 
 // promiseOnTheWay lowers what is promised during restarts to what the replicas that there are can keep: the regions that the topology
@@ -49,6 +54,9 @@ func promiseOnTheWay(pic *picture, d *draft) {
 	p, layout := &d.plan.Promise, d.members.Layout
 	if !pic.spreading || layout.Model == regions.ModelNone {
 		return
+	}
+	if !lacksPlaces(pic) {
+		layout.Replication = regions.Placed(layout.Replication) // the plan waits for that first
 	}
 	failures := append([]regions.Failure{regions.FailureNone}, regions.Failures()...)
 	at := slices.Index(failures, p.WhileUpdating)

@@ -11,6 +11,8 @@ type Replication struct {
 	Voters int    `json:"voters"`
 	// OneRegion: all voters are in one region, so its loss is an outage for this data.
 	OneRegion bool `json:"one_region,omitempty"`
+	// Placing is set if this is no rule of the database, but stands for the ranges that it has not spread yet.
+	Placing *Placing `json:"placing,omitempty"`
 }
 
 // VotersOf returns the number of voters in the rule with this name; 0: there is none.
@@ -28,9 +30,9 @@ func Kinds(rules []Replication) []Replication {
 		switch {
 		case a.Voters != b.Voters:
 			return a.Voters - b.Voters
-		case a.OneRegion == b.OneRegion:
+		case a.OneRegion == b.OneRegion && (a.Placing == nil) == (b.Placing == nil):
 			return 0
-		case a.OneRegion:
+		case a.OneRegion && (!b.OneRegion || a.Placing == nil):
 			return -1
 		}
 		return 1

@@ -50,6 +50,16 @@ func ReadReplication(how kustomize.Replication, stdout string) ([]regions.Replic
 	return out, nil
 }
 
+// ReadPlacing reads how many ranges would lose their quorum with one region.
+func ReadPlacing(how kustomize.Hook, stdout string) (regions.Placing, error) {
+	text, err := how.Extract(stdout)
+	if err != nil {
+		return regions.Placing{Unknown: true}, err
+	}
+	left, err := strconv.Atoi(text)
+	return regions.Placing{Left: left, Unknown: err != nil}, err
+}
+
 // ReadVoters counts the voting members of a database that has a single group.
 func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, error) {
 	rows, err := readRows(how.Rows, stdout)

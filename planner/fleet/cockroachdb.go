@@ -20,6 +20,7 @@ type cockroachDB struct {
 	told    figures // the last ones
 	settings
 	decommissions
+	placement
 }
 
 func newCockroachDB(of generic) played {

@@ -67,6 +67,9 @@ func (d *cockroachDB) sql(id regions.ReplicaID, argv []string) rollout.ExecResul
 	if strings.Contains(statement, "gossip_liveness") {
 		return rollout.ExecResult{Stdout: d.membership()}
 	}
+	if strings.Contains(statement, "ranges_no_leases") {
+		return d.countUnplaced()
+	}
 	if strings.Contains(statement, "kv_store_status") {
 		return rollout.ExecResult{Stdout: d.stores()}
 	}

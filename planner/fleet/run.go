@@ -68,7 +68,7 @@ func (f *Fleet) Observe(in planner.Input) planner.Input {
 		}
 		in = f.askMoves(withLeavers(f, in))
 		in.Quorum, in.Offers = f.database.askQuorum(in), f.askStorage(in)
-		in.Space = f.askSpace(in)
+		in.Space, in.Placing = f.askSpace(in), crew{f}.askPlacement(in)
 	})
 	return in
 }

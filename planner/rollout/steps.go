@@ -33,6 +33,7 @@ func ways() []way {
 		{planner.KindRetire, "", func(b stepBase) action { return retireStep{b} }},
 		{planner.KindHook, planner.HookClusterID, recordAction},
 		{planner.KindHook, planner.HookReplication, replicationAction},
+		{planner.KindHook, planner.HookPlacement, placementAction},
 		{planner.KindHook, planner.HookCertificates, func(b stepBase) action { return certificatesStep{b} }},
 		{planner.KindHook, planner.HookSettings, func(b stepBase) action { return settingsStep{b} }},
 		{planner.KindHook, planner.HookHold, finalizes(func(b stepBase) action { return keepVersionStep{versionStep{b}} })},

@@ -73,7 +73,7 @@ func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []pla
 	if planner.AsksMembers(w.Input(observed)) {
 		observed = session.AskMembers(ctx, w, observed)
 	}
-	status := view.NewStatus(w.Topology, observed, a.now(), w.Replication()...)
+	status := view.NewStatus(w.Topology, observed, a.now(), session.Rules(ctx, w, observed)...)
 	if wrong != nil {
 		status.Wrong = wrong.Error()
 	}

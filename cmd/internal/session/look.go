@@ -136,6 +136,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	w.askObstacles(ctx, out)
 	questions{w}.askDataVersion(ctx, out)
 	questions{w}.askSpace(ctx, out)
+	questions{w}.askPlacement(ctx, out)
 	questions{w}.askBackup(ctx, out)
 	AskStorage(ctx, w, out)
 	return out, nil

@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -33,13 +34,23 @@ func planPromise(w io.Writer, s Style, p *planner.Plan) {
 
 // weakestRule says which data has the weakest guarantee, if the database does not treat all data alike.
 func weakestRule(rules []regions.Replication) string {
+	placing := slices.IndexFunc(rules, func(r regions.Replication) bool { return r.Placing != nil })
 	switch {
+	case placing == 0:
+		return rules[0].Of
+	case placing > 0:
+		return ruleText(rules[0]) + ", and " + rules[placing].Of
 	case len(rules) == 0 || len(rules) == 1 && !rules[0].OneRegion:
 		return ""
-	case rules[0].OneRegion:
-		return fmt.Sprintf("%d voters of %s, all in one region", rules[0].Voters, rules[0].Of)
 	}
-	return fmt.Sprintf("%d voters of %s", rules[0].Voters, rules[0].Of)
+	return ruleText(rules[0])
+}
+
+func ruleText(rule regions.Replication) string {
+	if rule.OneRegion {
+		return fmt.Sprintf("%d voters of %s, all in one region", rule.Voters, rule.Of)
+	}
+	return fmt.Sprintf("%d voters of %s", rule.Voters, rule.Of)
 }
 
 // placed says where the zones and nodes come from.

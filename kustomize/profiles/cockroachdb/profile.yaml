@@ -286,6 +286,17 @@ hooks:
       argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", "--execute=ALTER RANGE default CONFIGURE ZONE USING num_replicas = {target}"]
       timeout: 30s
 
+  # The ranges of which one region has half of the voters or more, or whose voters do not all have a known region. replica_localities
+  # runs beside replicas, which are the stores of voters and of non-voters, and has NULL for a node that nobody has heard of any more
+  # (pkg/sql, crdb_internal.ranges_no_leases; voting_replicas came with v21.1, cockroachdb/cockroach#61962). The region is the first tier of
+  # the locality (own/spread.yaml).
+  placement:
+    argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT count(DISTINCT range_id) AS ranges FROM (SELECT range_id FROM (SELECT range_id, voting_replicas, unnest(replicas) AS store_id, unnest(replica_localities) AS tiers FROM crdb_internal.ranges_no_leases) AS r WHERE store_id = ANY (voting_replicas) GROUP BY range_id, split_part(tiers, ',', 1) HAVING 2 * count(*) >= max(array_length(voting_replicas, 1)) OR bool_or(coalesce(tiers, '') NOT LIKE 'region=%')) AS g"]
+    value: '(?m)^(\d+)\s*$'
+    timeout: 30s
+    # The system ranges have five voters once there are five nodes (pkg/config/zonepb/zone.go, DefaultSystemZoneConfig).
+    internal: 5
+
 settings:
   # A pod that ends is still sent connections until every node and load balancer knows. By default they are refused at once; now the
   # database says that it is not ready, and goes on for ten seconds (cockroachlabs.com, "Node Shutdown"). Newer releases call the setting

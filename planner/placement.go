@@ -1,0 +1,143 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/regions"
+)
+
+// The rules of a database say where it will put its voters. One that comes from a single region takes hours to get there, so with
+// spec.spread it is asked where they are, and nothing counts on a region until no range depends on one.
+
+// placesData reports whether the database is to spread its data so that a region may fail, and can tell how far it is.
+func placesData(in Input) bool {
+	t := in.Topology
+	return regions.Spreads(t) && in.Profile.Hooks.Placement != nil && t.Spec.Survive.Failure == regions.FailureRegion &&
+		regions.DeclaredLayout(regions.Staying(t)).Exposure(nil).Survives[regions.FailureRegion]
+}
+
+// PlacementAsks returns the command that counts the ranges which depend on one region; nil if nothing follows from that. While a region is
+// lost, the database moves its voters into the others, and that tells nothing of its quorum.
+func PlacementAsks(in Input) *kustomize.Hook {
+	if !placesData(in) || in.Offline || !regions.HoldsData(in.Topology, in.states()) {
+		return nil
+	}
+	members, serves := regions.MembersNow(in.Topology, in.states(), regions.UnaskedStay), map[string]bool{}
+	for _, m := range members.Layout.Members {
+		serves[m.Region] = serves[m.Region] || !members.Down[m.ID]
+	}
+	for _, up := range serves {
+		if !up {
+			return nil
+		}
+	}
+	return &in.Commands().Hooks.Placement.Hook
+}
+
+// Rules returns the rules by which failures are counted: those of the database, and one for the ranges that are not spread yet.
+func Rules(in Input) []regions.Replication {
+	if !unplaced(in) {
+		return in.Replication
+	}
+	voters := in.Topology.Spec.Survive.Voters
+	if how := in.Profile.Hooks.Replication; how != nil && len(in.Replication) > 0 {
+		voters = regions.VotersOf(in.Replication, how.Default)
+	}
+	return append(slices.Clone(in.Replication), in.Placing.Rule(voters))
+}
+
+func unplaced(in Input) bool { return in.Placing != nil && !in.Placing.Done() }
+
+// awaitsPlaces reports whether the way has come as far as waiting for the data. A replica that is down matters more.
+func awaitsPlaces(pic *picture) bool {
+	if !unplaced(pic.Input) || len(unplaceable(pic)) > 0 {
+		return false
+	}
+	down := regions.MembersNow(pic.Topology, pic.answers, regions.UnaskedStay).Down
+	return !slices.Contains(slices.Collect(maps.Values(down)), true)
+}
+
+// unplaceable names the data that no waiting would spread.
+func unplaceable(pic *picture) []string {
+	layout := regions.DeclaredLayout(pic.Topology)
+	var out []string
+	for _, rule := range pic.Replication {
+		switch name := regions.InLine(rule.Of); {
+		case rule.OneRegion:
+			out = append(out, name+" is kept in one region")
+		case !isRaised(pic, rule) && !layout.HasPlacesFor(rule.Voters):
+			out = append(out, fmt.Sprintf("%s has %s", name, count(rule.Voters, "voter")))
+		}
+	}
+	if own := pic.Profile.Hooks.Placement.Internal; !layout.HasPlacesFor(own) {
+		out = append(out, fmt.Sprintf("the database's own data has %d voters, too many of which would be in one region", own))
+	}
+	return out
+}
+
+// isRaised reports whether this is the rule that plans give the voters which it lacks.
+func isRaised(pic *picture, rule regions.Replication) bool {
+	return rule.Of == pic.Profile.Hooks.Replication.Default && rule.Voters < pic.Topology.Spec.Survive.Voters
+}
+
+// noteRules names the rules of the users that keep data from surviving what the rest survives. quorate changes none of them.
+func noteRules(pic *picture, d *draft) {
+	if !placesData(pic.Input) {
+		return
+	}
+	if stuck := unplaceable(pic); len(stuck) > 0 {
+		d.note("no region may fail, and nothing waits for the data to spread, as long as " + strings.Join(stuck, "; ") +
+			": change that in the database, or the number of replicas")
+	}
+	for _, rule := range pic.Replication {
+		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !isRaised(pic, rule) {
+			d.note(fmt.Sprintf("%s has a rule of its own with %s, and survive.voters is %d: that stays as it is", regions.InLine(rule.Of),
+				count(rule.Voters, "voter"), want))
+		}
+	}
+	if pic.Placing == nil && PlacementAsks(pic.Input) != nil {
+		d.note("the database was not asked whether its data is spread over the regions: `quorate status` tells")
+	}
+}
+
+// placeEarly waits for the data before any replica restarts, if nothing else is left of the way. The restarts can count on a region then.
+func placeEarly(pic *picture, d *draft) {
+	if unplaced(pic.Input) && !lacksPlaces(pic) && place(pic, d) {
+		d.plan.Promise.Replication = d.members.Layout.Replication
+	}
+}
+
+// placeLate waits for it once all replicas and voters are there. That is before any replica leaves, unless those that leave are so many
+// that their region has to keep most voters of some range.
+func placeLate(pic *picture, d *draft) {
+	if pic.spreading || unplaced(pic.Input) {
+		place(pic, d)
+	}
+}
+
+// place adds the step if the members of this point of the plan have the places, and reports whether it did.
+func place(pic *picture, d *draft) bool {
+	if !placesData(pic.Input) || d.plan.runs(HookPlacement) || pic.incomplete() || len(unplaceable(pic)) > 0 {
+		return false
+	}
+	layout, voters := &d.members.Layout, pic.Topology.Spec.Survive.Voters
+	if !layout.HasPlacesFor(voters) || !layout.HasPlacesFor(pic.Profile.Hooks.Placement.Internal) {
+		return false
+	}
+	if layout.Replication = regions.Placed(layout.Replication); d.plan.runs(HookReplication) {
+		layout.Replication = raisedRules(pic)
+	}
+	why := "no region may fail until then"
+	if unplaced(pic.Input) {
+		why += "; now there are " + pic.Placing.String()
+	}
+	d.link(Step{
+		ID: "placement", Kind: KindHook, Summary: "wait until no range would lose its quorum with one region", Why: why,
+		Payload: Payload{Hook: HookPlacement},
+	})
+	return true
+}

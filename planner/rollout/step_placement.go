@@ -1,0 +1,71 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/regions"
+)
+
+// placementStep waits until the database has spread the voters of all ranges over the regions. It changes nothing.
+type placementStep struct{ stepBase }
+
+func placementAction(base stepBase) action {
+	if base.Profile.Hooks.Placement == nil {
+		return nil
+	}
+	return placementStep{base}
+}
+
+// perform gives up only if the database gets no further: its deadline begins anew whenever fewer ranges are left than ever.
+func (p placementStep) perform(ctx context.Context) error {
+	s := &spreading{placementStep: p, began: p.Now(), least: math.MaxInt}
+	for s.least > 0 {
+		err := p.waits().poll(ctx, wait{
+			clusters: p.clusters(), deadline: p.timeout(), recheck: memberRecheck, yields: true, stillMissing: s.look,
+		})
+		switch {
+		case err != nil && ctx.Err() == nil && !p.stopping(ctx):
+			return fmt.Errorf("%w; no region may fail yet. Look for full disks, and for rules of the database that keep data where it is; "+
+				"the same command goes on", err)
+		case err != nil:
+			return err
+		}
+	}
+	return nil
+}
+
+// spreading is how far the ranges have come.
+type spreading struct {
+	placementStep
+	began, looked time.Time
+	least         int      // ranges that were left
+	missing       []string // at the last look
+}
+
+// look asks seldom once it takes long, since the database reads where every range is.
+func (s *spreading) look(ctx context.Context, _ view) ([]string, error) {
+	if now := s.Now(); len(s.missing) > 0 && now.Sub(s.looked) < min(now.Sub(s.began)/10, longestPause) {
+		return s.missing, nil
+	}
+	s.looked = s.Now()
+	hook := s.Profile.Hooks.Placement.Hook
+	stdout, err := s.database().ask(ctx, s.observeAll(ctx, s.clusters()), hook)
+	var now regions.Placing
+	if err == nil {
+		now, err = answers.ReadPlacing(hook, stdout)
+	}
+	if err != nil {
+		s.missing = []string{fmt.Sprintf("the database to tell where its voters are (%v)", err)}
+		return s.missing, nil
+	}
+	s.missing = []string{"the database to spread " + now.String()}
+	if now.Left < s.least {
+		s.least = now.Left
+		return nil, nil
+	}
+	return s.missing, nil
+}
