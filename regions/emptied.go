@@ -29,8 +29,7 @@ func (t *Topology) DeclaresMembers() bool { return t.ListsMembers() && !t.RunsLi
 // cluster says that this one is part of the deployment, and it answers without any record, StatefulSet, pod or volume claim of
 // its own. Its declared replicas are members that are down, since the database still counts on them.
 //
-// It looks the same if a run added the cluster, but died before it created anything there. Then it is safe to treat the cluster
-// as emptied.
+// A cluster that a run adds gets its own record first. If it looks the same all the same, it is safe to treat it as emptied.
 func Emptied(t *Topology, cluster string, states []ClusterState) bool {
 	pinned, empty := false, false
 	for _, s := range states {

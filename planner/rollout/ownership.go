@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/regions"
 )
 
@@ -46,6 +47,41 @@ func (a applyStep) recordOwnership(ctx context.Context) error {
 	})
 	if err != nil {
 		return fmt.Errorf("record in %s what quorate owns: %w", a.step.Cluster, err)
+	}
+	return nil
+}
+
+// introduce writes the inventory of the clusters that the run adds to a database, before any other record names them. An empty cluster
+// that others have on record has lost its replicas, and these count as down (regions.Emptied).
+func (x *execution) introduce(ctx context.Context) error {
+	creates := func(o planner.ObjectChange) bool {
+		return o.Action == planner.ActionCreate && o.Object.Is("StatefulSet")
+	}
+	if !x.plan.Promise.InForce || !slices.ContainsFunc(x.plan.Objects, creates) {
+		return nil
+	}
+	v := stepBase{execution: x}.observeAll(ctx, x.clusters())
+	if err := v.firstError(); err != nil {
+		return fmt.Errorf("identify the clusters: %w", err)
+	}
+	for _, state := range v.all() {
+		if !state.Empty() || regions.Emptied(x.Topology, state.Cluster, v.all()) {
+			continue
+		}
+		detail := "record that " + state.Cluster + " is new"
+		if err := x.Journal.Append(journal.Entry{Event: journal.StepIntended, Step: "new", Detail: detail}); err != nil {
+			return err
+		}
+		err := x.Records.Update(ctx, state.Cluster, func(r *regions.Record) error {
+			r.Inventory = union(r.Inventory, x.Desired[state.Cluster])
+			return nil
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w", detail, err)
+		}
+		if err := x.Journal.Append(journal.Entry{Event: journal.StepDone, Step: "new"}); err != nil {
+			return err
+		}
 	}
 	return nil
 }
