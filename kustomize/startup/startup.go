@@ -60,6 +60,9 @@ func (s Start) Unspread() []string {
 	return out
 }
 
+// Variable returns the value of a variable of the container; empty: it has none of that name.
+func (s Start) Variable(name string) string { return s.variables[name] }
+
 // Start finds the first container that starts a known database.
 func (p Pods) Start() (Start, bool) {
 	for _, container := range p.Spec.Containers {

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,14 +62,26 @@ func (d *cockroachDB) exec(id regions.ReplicaID, argv []string) rollout.ExecResu
 	case !d.initialised && !d.unattended:
 		return rollout.ExecResult{Stderr: "ERROR: node is not initialised", ExitCode: 1}
 	case argv[1] == "sql":
-		if !d.mostRun() {
-			return d.stands(id)
-		}
-		return d.sql(id, argv)
+		return d.session(id, argv)
 	case argv[1] == "node":
 		return d.nodes(id, argv)
 	}
 	return d.generic.exec(id, argv)
+}
+
+// session plays `cockroach sql`. Only the question who answers may dial another name than the replica's own.
+func (d *cockroachDB) session(id regions.ReplicaID, argv []string) rollout.ExecResult {
+	to, answers := d.network.answering(id, argv)
+	who := strings.HasSuffix(argv[len(argv)-1], "crdb_internal.node_id()")
+	switch {
+	case !answers, !who && !d.dials(id, argv), who && d.roll.of(to) == nil:
+		return rollout.ExecResult{Stderr: "ERROR: cannot dial server.", ExitCode: 1}
+	case !d.mostRun():
+		return d.stands(id)
+	case who:
+		return rows("crdb_internal.cluster_id,crdb_internal.node_id", fmt.Sprint(d.id, ",", d.roll.of(to).id))
+	}
+	return d.sql(id, argv)
 }
 
 // nodes plays `cockroach node`, if the replica is asked by a name that its pod knows.
@@ -96,8 +107,7 @@ func (d *cockroachDB) nodes(id regions.ReplicaID, argv []string) rollout.ExecRes
 // dials tells whether a command uses the name that the running replica advertises: its pod may not know another one
 // yet.
 func (d *cockroachDB) dials(id regions.ReplicaID, argv []string) bool {
-	host := cmp.Or(planner.HostsNow(d.topology, d.clusters[id.Cluster].state())[id], planner.Host(d.topology, id))
-	return slices.ContainsFunc(argv, func(arg string) bool { return strings.HasPrefix(arg, "--host="+host+":") })
+	return hostIn(argv...) == d.network.hostOf(id)
 }
 
 // stands is what a replica says while the database lacks most of its replicas: one that served before still answers,

@@ -2,13 +2,11 @@ package fleet
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -37,9 +35,20 @@ func (d *cockroachDB) enrol(p *pod) {
 	}
 }
 
+// admits ends a new node that does not find the others, or that they do not find: each checks the ID of the node that answers (pkg/rpc,
+// HeartbeatService.Ping).
+func (d *cockroachDB) admits(p *pod) (waiting string) {
+	if _, misled := d.network.misled(p.id, d.network.hostOf(p.id)); misled && p.disk.data == nil {
+		return crashLoop
+	}
+	return d.generic.admits(p)
+}
+
 // begins lets a node that is leaving take part without being ready (cockroachlabs.com, "Node Shutdown").
 func (d *cockroachDB) begins(p *pod) (ready bool) {
 	d.enrol(p)
+	p.disk.data.host = d.network.hostOf(p.id)
+	d.checkFound(p.id, p.disk.data.host)
 	if p.disk.data.leaving {
 		d.joined(p.id)
 	}
@@ -143,18 +152,13 @@ func (d *cockroachDB) recommission(named roll) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: "id\tis_live\treplicas\tis_decommissioning\tmembership\tis_draining\n"}
 }
 
-// hosts returns the names that replicas advertise now.
+// hosts returns the names that replicas advertised as they last started.
 func (d *cockroachDB) hosts() func(regions.ReplicaID) string {
-	now := map[regions.ReplicaID]string{}
-	for _, name := range d.inhabited() {
-		maps.Copy(now, planner.HostsNow(d.topology, d.clusters[name].state()))
+	last := map[regions.ReplicaID]string{}
+	for _, e := range d.roll {
+		last[e.replica] = e.host
 	}
-	return func(id regions.ReplicaID) string {
-		if now[id] != "" {
-			return now[id]
-		}
-		return planner.Host(d.topology, id)
-	}
+	return func(id regions.ReplicaID) string { return last[id] }
 }
 
 // membership lists all nodes. The copies are what a node itself has told the others lately: a dead one seems to have none. Its address

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,10 @@ import (
 // peerScheme is the scheme of the URL at which a member answers the others.
 func (d *etcd) peerScheme(id regions.ReplicaID) string {
 	p := d.clusters[id.Cluster].pods[id.Pod()]
-	if p != nil && strings.Contains(fmt.Sprint(p.templateNamed(p.revision)), "--listen-peer-urls=https:") {
+	switch {
+	case p == nil:
+	case d.network.ownNames() && strings.HasPrefix(d.network.startOf(p).setting("--listen-peer-urls", "ETCD_LISTEN_PEER_URLS"), "https:"),
+		strings.Contains(fmt.Sprint(p.templateNamed(p.revision)), "--listen-peer-urls=https:"):
 		return "https"
 	}
 	return "http"
@@ -23,6 +27,9 @@ func (d *etcd) peerScheme(id regions.ReplicaID) string {
 func (d *etcd) understands(id regions.ReplicaID, argv []string) bool {
 	p := d.clusters[id.Cluster].pods[id.Pod()]
 	with := slices.ContainsFunc(argv, func(arg string) bool { return strings.HasPrefix(arg, "--cacert=") })
+	if with && d.network.ownNames() { // any Secret may hold them
+		return d.peerScheme(id) == "https" || d.topology.Secure()
+	}
 	if with {
 		return p != nil && p.mounts(regions.CertificatesName(d.topology.Metadata.Name))
 	}
@@ -34,8 +41,12 @@ func (d *etcd) understands(id regions.ReplicaID, argv []string) bool {
 func (d *etcd) meet() {
 	var lost []string
 	for _, other := range d.upIDs() {
-		if d.sought[other] != d.peerScheme(other) {
+		e := d.roll.of(other)
+		if d.sought[other] != d.peerScheme(other) || e != nil && e.host != d.network.hostOf(other) {
 			lost = append(lost, other.String())
+		}
+		if e != nil {
+			d.checkFound(other, e.host)
 		}
 	}
 	if len(lost) > 1 {
@@ -50,10 +61,34 @@ func (d *etcd) updateMember(e *entry, flag string) rollout.ExecResult {
 		return refusal(errNotFound)
 	}
 	d.sought[e.replica], _, _ = strings.Cut(address, "://")
+	e.host = hostIn(address)
+	d.logf("%s is looked for at %s", e.replica, address)
 	d.meet()
 	return rollout.ExecResult{Stdout: "Member " + e.hex() + " updated in cluster " + etcdID + "\n"}
 }
 
-func (d *etcd) peerURL(id regions.ReplicaID, scheme string) string {
-	return scheme + strings.TrimPrefix(d.url(id, 2380), "http")
+func peerURL(scheme, host string) string { return scheme + "://" + host + ":2380" }
+
+func clientURL(e *entry) string { return "http://" + e.client + ":2379" }
+
+// publish is what a member tells the others of itself as it starts (etcdserver/server.go, publishV3).
+func (d *etcd) publish(p *pod) {
+	own, start := p.disk.data, d.network.startOf(p)
+	own.name = cmp.Or(start.setting("--name", "ETCD_NAME"), regions.MemberName(p.id))
+	if own.client = hostIn(start.setting("--advertise-client-urls", "ETCD_ADVERTISE_CLIENT_URLS")); !resolvable(own.client) {
+		own.client = start.host
+	}
+}
+
+// resolvable tells whether a host is known before its pod runs.
+func resolvable(host string) bool { return host != "" && !strings.Contains(host, "$") }
+
+// saysTwice tells whether a flag is also given as a variable, which ends the process (pkg/flags/flag.go, verifyEnv).
+func (d *etcd) saysTwice(p *pod) bool {
+	start := d.network.startOf(p)
+	return slices.ContainsFunc(start.Command, func(word string) bool {
+		flag, _, _ := strings.Cut(word, "=")
+		name, isFlag := strings.CutPrefix(flag, "--")
+		return isFlag && start.Variable("ETCD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))) != ""
+	})
 }

@@ -1,8 +1,8 @@
 package fleet
 
 import (
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +21,10 @@ func (d *etcd) exec(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	case slices.Contains(argv, "get"):
 		return d.get(id)
 	}
-	return d.etcdctl(id, argv)
+	if to, answers := d.network.answering(id, argv); answers {
+		return d.etcdctl(to, argv)
+	}
+	return timedOut()
 }
 
 // connects plays a client that is turned away by the server that it reaches.
@@ -126,16 +129,12 @@ func printed(v any) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: string(data) + "\n"}
 }
 
-func (d *etcd) url(id regions.ReplicaID, port int) string {
-	return fmt.Sprintf("http://%s.%s.%s:%d", id.Pod(), id.Cluster, d.topology.Spec.DNS.Zone, port)
-}
-
 // health asks every member that has client URLs. A learner refuses the read.
 func (d *etcd) health() rollout.ExecResult {
 	var rows []any
 	up, all := d.reached(), slices.DeleteFunc(d.roll.present(), func(e *entry) bool { return !e.reported })
 	for _, e := range all {
-		row := map[string]any{"endpoint": d.url(e.replica, 2379), "health": slices.Contains(up, e.replica), "took": "5ms"}
+		row := map[string]any{"endpoint": clientURL(e), "health": slices.Contains(up, e.replica), "took": "5ms"}
 		if !slices.Contains(up, e.replica) {
 			row["error"] = "context deadline exceeded"
 		} else if alarms := d.space.alarms; len(alarms) > 0 {
@@ -154,12 +153,12 @@ func (d *etcd) health() rollout.ExecResult {
 func (d *etcd) memberTable() rollout.ExecResult {
 	var rows []any
 	for _, e := range d.roll.present() {
-		row := map[string]any{"ID": e.id, "peerURLs": []string{d.peerURL(e.replica, d.sought[e.replica])}}
+		row := map[string]any{"ID": e.id, "peerURLs": []string{peerURL(d.sought[e.replica], e.host)}}
 		if e.reported || e.founder {
-			row["name"] = regions.MemberName(e.replica)
+			row["name"] = e.name
 		}
 		if e.reported {
-			row["clientURLs"] = []string{d.url(e.replica, 2379)}
+			row["clientURLs"] = []string{clientURL(e)}
 		}
 		if e.learner {
 			row["isLearner"] = true
@@ -189,7 +188,8 @@ func (d *etcd) statuses(ids []regions.ReplicaID) []any {
 		if len(errors) > 0 {
 			status["errors"] = errors
 		}
-		rows = append(rows, map[string]any{"Endpoint": d.url(id, 2379), "Status": status})
+		own := cmp.Or(d.roll.of(id), &entry{client: d.network.hostOf(id)})
+		rows = append(rows, map[string]any{"Endpoint": clientURL(own), "Status": status})
 	}
 	return rows
 }

@@ -81,6 +81,8 @@ func (d *etcd) add(asked regions.ReplicaID, name string, flags []string) rollout
 		return refusal("too many learner members in cluster")
 	}
 	e := &entry{id: founderID(id) ^ uint64(len(d.roll))<<32, replica: id, learner: slices.Contains(flags, "--learner")}
+	e.host = hostIn(flags...)
+	d.checkFound(id, e.host)
 	d.roll, d.sought[id] = append(d.roll, e), scheme
 	d.logf("member %d, %s, is added", e.id, id)
 	return rollout.ExecResult{Stdout: "Member " + e.hex() + " added as learner to cluster " + etcdID + "\n"}

@@ -24,9 +24,11 @@ func (d *etcd) admits(p *pod) (waiting string) {
 	switch {
 	case list.Missing():
 		return configError
+	case d.saysTwice(p):
+		return crashLoop
 	case p.disk.data != nil:
 		return d.generic.admits(p)
-	case urls[regions.MemberName(p.id)] != d.peerURL(p.id, d.peerScheme(p.id)):
+	case urls[regions.MemberName(p.id)] != peerURL(d.peerScheme(p.id), d.network.hostOf(p.id)):
 		return crashLoop // "couldn't find local name in the initial cluster configuration"
 	case list.Founds():
 		return d.founds(p, list.Founders())
@@ -38,7 +40,7 @@ func (d *etcd) admits(p *pod) (waiting string) {
 func (d *etcd) fixedList(p *pod) regions.MemberList {
 	var entries []string
 	for _, r := range d.topology.Replicas() {
-		entries = append(entries, regions.MemberName(r.ID)+"="+d.peerURL(r.ID, d.peerScheme(p.id)))
+		entries = append(entries, regions.MemberName(r.ID)+"="+peerURL(d.peerScheme(p.id), d.network.hostOf(r.ID)))
 	}
 	list := regions.FoundingList(entries)
 	list.ResourceVersion = "fixed"
@@ -87,7 +89,7 @@ func (d *etcd) found(founders []regions.ReplicaID, scheme string) {
 	}
 	d.roll, d.founders, d.destroyed, d.sought = nil, founders, false, map[regions.ReplicaID]string{}
 	for _, id := range founders {
-		d.roll = append(d.roll, &entry{id: founderID(id), replica: id, founder: true})
+		d.roll = append(d.roll, &entry{id: founderID(id), replica: id, founder: true, host: d.network.hostOf(id), name: regions.MemberName(id)})
 		d.sought[id] = scheme
 	}
 }
@@ -100,7 +102,7 @@ func (d *etcd) answered() bool { return len(d.reached()) > 0 }
 func (d *etcd) joins(p *pod, urls []string) (waiting string) {
 	var known []string
 	for _, e := range d.roll.present() {
-		known = append(known, d.peerURL(e.replica, d.sought[e.replica]))
+		known = append(known, peerURL(d.sought[e.replica], e.host))
 	}
 	slices.Sort(known)
 	own := d.roll.of(p.id)
@@ -119,6 +121,7 @@ func (d *etcd) joins(p *pod, urls []string) (waiting string) {
 // begins lets a learner follow the leader. It is not ready before it votes (/readyz, non_learner).
 func (d *etcd) begins(p *pod) (ready bool) {
 	own := p.disk.data
+	d.publish(p)
 	switch {
 	case own.stranger, own.gone:
 		return false

@@ -29,6 +29,7 @@ type Fleet struct {
 	clusters map[string]*cluster
 	database *database
 	played   played // which database it is
+	network  *network
 	invariants
 	crew
 	tally
@@ -83,6 +84,7 @@ func newFleet(c *clock.Clock, opts options, topology *regions.Topology) *Fleet {
 		clusters: map[string]*cluster{}, expecting: map[string]bool{},
 	}
 	f.database = &database{Fleet: f, members: map[regions.ReplicaID]*member{}, published: map[string]string{}}
+	f.network = &network{Fleet: f, starts: map[launch]start{}, unlinked: map[string]bool{}}
 	f.invariants, f.crew = newInvariants(f), crew{f}
 	f.want(topology)
 	return f

@@ -17,6 +17,9 @@ import (
 )
 
 func desired(topology *regions.Topology, opts options) map[string][]map[string]any {
+	if strings.HasPrefix(topology.Spec.Base, ownBases) {
+		return rendered(topology, opts)
+	}
 	out := map[string][]map[string]any{}
 	policy := "Parallel"
 	if opts.ordered {

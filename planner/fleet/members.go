@@ -157,7 +157,7 @@ func (f crew) askIn(in planner.Input, state regions.ClusterState, hook kustomize
 		return "", errors.New("no replica serves")
 	}
 	id := state.Pods[up].ID
-	result := f.played.exec(id, hook.Command(planner.Host(in.Topology, id), in.Commands().SeedPort))
+	result := f.played.exec(id, hook.Command(planner.HostNow(in.Topology, state, id), in.Commands().SeedPort))
 	if result.ExitCode != 0 {
 		return "", errors.New(result.Stderr)
 	}

@@ -14,6 +14,9 @@ type entry struct {
 	replica regions.ReplicaID
 	disk    *volume // nil: it has never run
 	founder bool
+	host    string // at which the others look for it
+	// name and client are what it last published of itself: its name, and the host at which it serves clients.
+	name, client string
 	// stranger: it belongs to a database that empty disks have founded beside the real one.
 	stranger bool
 	reported bool      // the others know that it has run

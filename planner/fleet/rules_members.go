@@ -16,6 +16,13 @@ func (i *invariants) checkHalfway(p *pod) {
 	}
 }
 
+// checkFound checks that a member with a name finds the others, and that they find it.
+func (i *invariants) checkFound(id regions.ReplicaID, host string) {
+	if other, found := i.network.misled(id, host); found {
+		i.violation("%s at %s and %s do not find each other: a name leads elsewhere", id, host, other)
+	}
+}
+
 // resized checks a write of a set's replicas. Those that a run lets go for good are retired from now on.
 func (r *run) resized(s *set, replicas int) {
 	intent, _ := r.lastIntent(s.cluster.name)

@@ -18,6 +18,7 @@ type wanted struct {
 	replicas map[string]int
 	soak     string
 	perZone  bool // a StatefulSet for each zone
+	own      *own // nil: the manifests are the profile's
 	profile  func(*kustomize.Profile)
 	edit     func(*regions.Topology)
 }
@@ -38,6 +39,9 @@ var rolloutOrder = []string{"west", "east", "north"}
 
 func (w wanted) topology(t testing.TB) *regions.Topology {
 	t.Helper()
+	if w.own != nil {
+		return w.parsed(t, w.ownText())
+	}
 	var text strings.Builder
 	fmt.Fprintf(&text, `apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -58,7 +62,12 @@ spec:
 		fmt.Fprintf(&text, "    - {name: r-%s, clusters: [{name: %s, replicas: %d, zones: [%s-a, %s-b, %s-c]}]}\n",
 			name, name, w.replicas[name], name, name, name)
 	}
-	topology, problems := regions.Parse([]byte(text.String()), "topology.yaml")
+	return w.parsed(t, text.String())
+}
+
+func (w wanted) parsed(t testing.TB, text string) *regions.Topology {
+	t.Helper()
+	topology, problems := regions.Parse([]byte(text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatalf("topology: %v", errs)
 	}

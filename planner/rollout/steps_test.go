@@ -13,7 +13,7 @@ func TestEveryKindIsRun(t *testing.T) {
 	t.Parallel()
 	none := []planner.Kind{planner.KindDNS, planner.KindApprove}
 	x := &execution{Work: Work{Profile: kustomize.Profile{
-		Hooks:   kustomize.Hooks{ClusterID: &kustomize.Hook{}, Replication: &kustomize.Replication{}},
+		Hooks:   kustomize.Hooks{ClusterID: &kustomize.Hook{}, Replication: &kustomize.Replication{}, Who: &kustomize.Hook{}},
 		Members: kustomize.Members{List: &kustomize.MemberTable{}},
 		Upgrade: kustomize.Upgrade{Finalization: &kustomize.Finalization{}},
 	}}}

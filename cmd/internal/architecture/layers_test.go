@@ -71,7 +71,7 @@ func layers() []layer {
 		{"planner/journal", engine, []string{"planner"}},
 		{"planner/clock", engine, nil},
 		{"planner/rollout", engine, append(slices.Clone(core), "planner/clock", "planner/journal")},
-		{"planner/fleet", engine, append(slices.Clone(core), "planner/clock", "planner/journal", "planner/rollout")},
+		{"planner/fleet", engine, append(slices.Clone(core), "kustomize/startup", "planner/clock", "planner/journal", "planner/rollout")},
 		{"planner/drill", engine, append(slices.Clone(core), "planner/journal", "planner/rollout", "planner/clock")},
 		{"planner/rollout/*", support, running},
 		{"planner/*", support, core},

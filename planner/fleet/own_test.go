@@ -1,0 +1,171 @@
+package fleet
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing/fstest"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/build"
+	"quorate.dev/quorate/regions"
+)
+
+// own is a database that others have installed in east, with manifests for one cluster.
+type own struct {
+	base    string // one of ownCommands
+	spread  bool
+	survive string
+}
+
+// ownBases is how the bases of these begin. Their overlays are rendered and built as those of users are.
+const ownBases = "./own/"
+
+// ownCommands is how each base starts its database. With -spread it is what is left once the command follows spec.spread.
+var ownCommands = map[string]string{
+	"etcd": `
+          command: [/usr/local/bin/etcd]
+          args:
+            - --name=member-$(POD)
+            - --data-dir=/data
+            - --listen-peer-urls=http://0.0.0.0:2380
+            - --advertise-client-urls=http://$(POD).peers:2379
+            - --initial-advertise-peer-urls=http://$(POD).peers:2380
+            - --initial-cluster=member-bank-0=http://bank-0.peers:2380,member-bank-1=http://bank-1.peers:2380
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]`,
+	"etcd-spread": `
+          command: [/usr/local/bin/etcd]
+          args: [--data-dir=/data]`,
+	"variables": `
+          command: [/usr/local/bin/etcd]
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: ETCD_NAME, value: $(POD)}
+            - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(POD).peers.bank.svc.cluster.local:2379"}
+            - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(POD).peers.bank.svc.cluster.local:2380"}`,
+	"variables-spread": `
+          command: [/usr/local/bin/etcd]`,
+	"cockroachdb": `
+          command: [bash, -ec, "exec /cockroach/cockroach start --insecure --advertise-host $(hostname -f) --join bank-0.peers"]`,
+	"cockroachdb-spread": `
+          command: [/cockroach/cockroach, start, --insecure, --advertise-addr=$(QUORATE_HOST), --join=$(QUORATE_JOIN),
+            --locality=$(QUORATE_LOCALITY)]`,
+}
+
+const ownManifests = `apiVersion: v1
+kind: Service
+metadata: {name: peers}
+spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {app: db}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: bank}
+spec:
+  serviceName: peers
+  podManagementPolicy: %s
+  selector: {matchLabels: {app: db}}
+  volumeClaimTemplates:
+    - {metadata: {name: data}, spec: {storageClassName: standard, resources: {requests: {storage: %s}}}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      containers:
+        - name: db
+          image: any%s
+`
+
+// adoptedEtcd and adoptedNodes are databases as `quorate adopt` describes them.
+func adoptedEtcd(n int) wanted {
+	return wanted{database: "etcd", image: etcdOne, replicas: map[string]int{"east": n}, own: &own{base: "etcd", survive: "failure: node"}}
+}
+
+func adoptedNodes(n int) wanted {
+	return wanted{image: imageOne, replicas: map[string]int{"east": n}, own: &own{base: "cockroachdb", survive: "failure: node, voters: 3"}}
+}
+
+// owning changes what the topology says of the user's own manifests.
+func (w wanted) owning(change func(*own)) wanted {
+	w.own = new(*w.own)
+	change(w.own)
+	return w
+}
+
+// renamed wants the same replicas with their names in the zone.
+func (w wanted) renamed() wanted { return w.owning(func(o *own) { o.spread = true }) }
+
+// spreadTo wants them in three regions, of which any may fail.
+func (w wanted) spreadTo(east, west, north int) wanted {
+	return w.renamed().with(east, west, north).owning(func(o *own) {
+		if o.survive = "failure: region"; w.database == "" {
+			o.survive += ", voters: 5, whileUpdating: node"
+		}
+	})
+}
+
+func (w wanted) ownText() string {
+	base, more := w.own.base, `advertised: "{pod}.peers.{namespace}.svc.{domain}"`
+	switch {
+	case w.own.spread && w.database == "etcd":
+		base, more = base+"-spread", "spread: enabled\n  membership: dynamic"
+	case w.own.spread:
+		base, more = base+"-spread", "spread: enabled"
+	case base == "etcd":
+		more = `advertised: "{pod}.peers"`
+	}
+	text := fmt.Sprintf(`apiVersion: quorate.dev/v1alpha1
+kind: Topology
+metadata: {name: bank}
+spec:
+  profile: %s
+  base: %s
+  %s
+  image: %s
+  container: db
+  survive: {%s}
+  tls: {mode: disabled}
+  locality: {zone: none}
+  dns: {zone: bank.example.com, authorities: ["10.0.0.53:53"]}
+  rollout: {canary: {replicas: 1, soak: 2m}, soak: 30s, timeout: 5m}
+  regions:
+`, w.profileName(), ownBases+base, more, w.image, w.own.survive)
+	for _, name := range slices.Sorted(maps.Keys(w.replicas)) {
+		text += fmt.Sprintf("    - {name: r-%s, clusters: [{name: %[1]s, replicas: %d, zones: [%[1]s-a, %[1]s-b, %[1]s-c]}]}\n", name,
+			w.replicas[name])
+	}
+	return text
+}
+
+// built has the YAML of each overlay that was built, by its files: that takes longer than most runs on the model.
+var built sync.Map
+
+// rendered returns the objects of each cluster. A base whose name ends in /SIZE has disks of that size.
+func rendered(topology *regions.Topology, opts options) map[string][]map[string]any {
+	base, size, sized := strings.Cut(strings.TrimPrefix(topology.Spec.Base, ownBases), "/")
+	if !sized {
+		size = "1Gi"
+	}
+	policy := map[bool]string{true: "OrderedReady", false: "Parallel"}[opts.ordered]
+	r := certain(kustomize.Render(topology, certain(kustomize.ProfileOf(topology)), fstest.MapFS{
+		"kustomization.yaml": {Data: []byte("resources: [all.yaml]\n")},
+		"all.yaml":           {Data: fmt.Appendf(nil, ownManifests, policy, size, ownCommands[base])},
+	}))
+	out, files := map[string][]map[string]any{}, fmt.Sprintf("%s", r.Files)
+	for _, overlay := range r.Overlays {
+		text, found := built.Load(overlay.Dir + files)
+		if !found {
+			text = certain(build.Build(r.Files, overlay.Dir))
+			built.Store(overlay.Dir+files, text)
+		}
+		out[overlay.Cluster] = certain(build.Objects(text.([]byte)))
+	}
+	return out
+}
+
+func certain[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
