@@ -28,6 +28,8 @@ type Input struct {
 	Replication []regions.Replication
 	// Placing is how far the database has spread its data over the regions; nil: it was not asked (PlacementAsks).
 	Placing *regions.Placing
+	// OwnSecrets is what is known of the Secrets of a database of others that is about to spread.
+	OwnSecrets OwnSecrets
 	// Obstacles says, in sentences, what would keep an upgrade from being completed, as the database reported it (UpgradeAsks).
 	Obstacles []string
 	// Rotation says which certificates people want replaced; empty: only those that are due.

@@ -60,6 +60,7 @@ const (
 	HookRebuilt      = "rebuilt"   // records that a cluster was rebuilt
 	HookDisarm       = "disarm"    // has a database that was full take writes again
 	HookPlacement    = "placement" // waits until no range would lose its quorum with one region
+	HookReload       = "reload"    // has replicas read the certificates that people have renewed
 	// HookRestart records which pods are to be restarted, and HookRestarted that all of them are.
 	HookRestart   = "restart"
 	HookRestarted = "restarted"
@@ -108,6 +109,7 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookClusterID},
 	{Kind: KindHook, Hook: HookReplication, Open: "copying data", settings: voterSetting},
 	{Kind: KindHook, Hook: HookPlacement, Open: "copying data"},
+	{Kind: KindHook, Hook: HookReload, needs: []need{needsTargets}, Serves: true},
 	{Kind: KindHook, Hook: HookCertificates, News: regions.ChangeCertificates},
 	{Kind: KindHook, Hook: HookSettings, Serves: true, settings: unsetSettings},
 	{Kind: KindHook, Hook: HookHold, Serves: true, settings: keptVersion},

@@ -50,6 +50,15 @@ func HostNow(t *regions.Topology, state regions.ClusterState, id regions.Replica
 	return cmp.Or(HostsNow(t, state)[id], Host(t, id))
 }
 
+// HostIn does the same from the replica's pod alone.
+func HostIn(t *regions.Topology, id regions.ReplicaID, pod map[string]any) string {
+	c, _ := t.ClusterByName(id.Cluster)
+	if a := advertisedBy(t, c, pod, textAt(pod, "spec.subdomain"))(id); len(a.addresses) == 1 {
+		return a.addresses[0].Host
+	}
+	return Host(t, id)
+}
+
 // listNames lists the names of new replicas and of those that leave, sorted, and the servers that a run writes them to. A replica
 // whose pod is only gone for a while keeps its name.
 func listNames(pic *picture, d *draft) {

@@ -76,6 +76,8 @@ type Certificates struct {
 	Issued  []Certificate `yaml:"issued"`
 	// Reload makes a running replica read its files again. It is empty if the replica does so by itself.
 	Reload []string `yaml:"reload"`
+	// IssuedBy is the command with which people issue the certificate of a replica, for messages; empty: there is none.
+	IssuedBy string `yaml:"issuedBy" json:"-"`
 	// Print makes the container print the file whose name follows. It is empty if its image has no program for that.
 	Print []string `yaml:"print"`
 	// TrustedAtStart: a replica reads the trusted authorities only when it starts.

@@ -34,6 +34,7 @@ func ways() []way {
 		{planner.KindHook, planner.HookClusterID, recordAction},
 		{planner.KindHook, planner.HookReplication, replicationAction},
 		{planner.KindHook, planner.HookPlacement, placementAction},
+		{planner.KindHook, planner.HookReload, func(b stepBase) action { return reloadStep{b} }},
 		{planner.KindHook, planner.HookCertificates, func(b stepBase) action { return certificatesStep{b} }},
 		{planner.KindHook, planner.HookSettings, func(b stepBase) action { return settingsStep{b} }},
 		{planner.KindHook, planner.HookHold, finalizes(func(b stepBase) action { return keepVersionStep{versionStep{b}} })},

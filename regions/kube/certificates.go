@@ -132,6 +132,15 @@ func (s certificateStore) noted(ctx context.Context, scope Scope, name, annotati
 	return secret.Annotations[annotation], err
 }
 
+// HasSecret reports whether the namespace has a Secret of that name. It reads no content.
+func (s certificateStore) HasSecret(ctx context.Context, scope Scope, name string) (bool, error) {
+	err := s.metadata(ctx, scope, name, &metav1.PartialObjectMetadata{})
+	if apierrors.IsNotFound(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // metadata reads the metadata of a Secret, and none of its content.
 func (s certificateStore) metadata(ctx context.Context, scope Scope, name string, into *metav1.PartialObjectMetadata) error {
 	return s.read(ctx, "get the metadata of Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"quorate.dev/quorate/kustomize"
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/regions"
 )
@@ -107,7 +106,7 @@ func (a *audit) read(ctx context.Context) (map[int]bool, error) {
 func (a *audit) exec(ctx context.Context, hook kustomize.Hook, about string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
-	argv, err := hook.CommandFor(planner.Host(a.Topology, a.replica), a.Profile.SeedPort, about)
+	argv, err := hook.CommandFor(a.host(ctx, a.replica), a.Profile.SeedPort, about)
 	if err != nil {
 		return "", err
 	}

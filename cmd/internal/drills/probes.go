@@ -28,6 +28,15 @@ type Database struct {
 	Exec      func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
 	Secrets   []string // the environment variables that programs of others do not get
 	Narration io.Writer
+	// HostNow finds out under which name the database knows a replica; nil: that of the topology.
+	HostNow func(context.Context, regions.ReplicaID) string
+}
+
+func (d Database) host(ctx context.Context, id regions.ReplicaID) string {
+	if d.HostNow == nil {
+		return planner.Host(d.Topology, id)
+	}
+	return d.HostNow(ctx, id)
 }
 
 // Probe is one question of a drill, and who asks it.
@@ -62,8 +71,8 @@ func (d Database) Probes(lost []regions.ReplicaID, aim time.Duration) []Probe {
 	if hook == nil {
 		return nil
 	}
-	return d.probesInside(lost, aim, "the database", func(id regions.ReplicaID) []string {
-		return hook.Command(planner.Host(d.Topology, id), d.Profile.SeedPort)
+	return d.probesInside(lost, aim, "the database", func(ctx context.Context, id regions.ReplicaID) []string {
+		return hook.Command(d.host(ctx, id), d.Profile.SeedPort)
 	})
 }
 
@@ -82,11 +91,13 @@ func (d Database) ProbesOf(lost []regions.ReplicaID, address string, aim time.Du
 	if len(argv) == 0 {
 		return nil, fmt.Errorf("%s names no command", commandInside)
 	}
-	return d.probesInside(lost, aim, address, func(regions.ReplicaID) []string { return argv }), nil
+	return d.probesInside(lost, aim, address, func(context.Context, regions.ReplicaID) []string { return argv }), nil
 }
 
 // probesInside returns questions that run a command in a replica of every region that keeps one.
-func (d Database) probesInside(lost []regions.ReplicaID, aim time.Duration, name string, argv func(regions.ReplicaID) []string) []Probe {
+func (d Database) probesInside(
+	lost []regions.ReplicaID, aim time.Duration, name string, argv func(context.Context, regions.ReplicaID) []string,
+) []Probe {
 	var out []Probe
 	asked := map[string]bool{}
 	for _, r := range d.Topology.Replicas() {
@@ -96,7 +107,7 @@ func (d Database) probesInside(lost []regions.ReplicaID, aim time.Duration, name
 		asked[r.Region] = true
 		out = append(out, Probe{
 			Name: name, From: r.Region, Interval: replicaInterval(aim), Timeout: drillTimeout,
-			Ask: func(ctx context.Context, _ int) error { return d.serves(ctx, r.ID, argv(r.ID)) },
+			Ask: func(ctx context.Context, _ int) error { return d.serves(ctx, r.ID, argv(ctx, r.ID)) },
 		})
 	}
 	return out

@@ -98,6 +98,11 @@ func (p Certificates) judge(
 	states []regions.ClusterState, chain []*x509.Certificate, id regions.ReplicaID, names []dns.Name,
 ) (ends time.Time, problem string) {
 	dialled := []string{planner.Host(p.Topology, id)}
+	for _, state := range states {
+		if now := planner.HostNow(p.Topology, state, id); state.Cluster == id.Cluster && now != dialled[0] {
+			dialled = append(dialled, now) // until it restarts with the other one
+		}
+	}
 	for _, n := range names {
 		if slices.Contains(n.Replicas, id) {
 			dialled = append(dialled, n.Name)

@@ -111,11 +111,16 @@ func (p Certificates) testimony(ctx context.Context, id regions.ReplicaID) certi
 // printed returns the certificates of the authorities that a replica trusts, as its container has them; empty if its image
 // cannot print a file.
 func (p Certificates) printed(ctx context.Context, id regions.ReplicaID) (string, error) {
+	return p.printedFile(ctx, id, p.Profile.Certificates.Trusted)
+}
+
+// printedFile does the same for any file of certificates in their directory.
+func (p Certificates) printedFile(ctx context.Context, id regions.ReplicaID, name string) (string, error) {
 	facts := p.Profile.Certificates
 	if len(facts.Print) == 0 {
 		return "", nil
 	}
-	file := path.Join(p.Topology.CertificatesDirectory(), facts.Trusted)
+	file := path.Join(p.Topology.CertificatesDirectory(), name)
 	result, err := p.Exec(ctx, id, append(append([]string{}, facts.Print...), file))
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("%s: print %s: exit %d: %s", id, file, result.ExitCode, strings.TrimSpace(result.Stderr))
@@ -136,4 +141,24 @@ func (p Certificates) Arrived(ctx context.Context, id regions.ReplicaID, state r
 	}
 	trusted, err := p.printed(ctx, id)
 	return strings.TrimSpace(trusted) == strings.TrimSpace(state.Trusted), err
+}
+
+// Own asks a replica for the certificate that it shows, and for those in its files. What it does not tell stays empty.
+func (p Certificates) Own(ctx context.Context, id regions.ReplicaID) planner.OwnCertificate {
+	var out planner.OwnCertificate
+	if p.ReadOnly {
+		return out
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*askingPatience) // three questions
+	defer cancel()
+	out.Trusted, _ = p.printed(ctx, id)
+	for _, f := range p.Profile.Certificates.Issued {
+		if f.Server && out.File == "" {
+			out.File, _ = p.printedFile(ctx, id, f.File+".crt")
+		}
+	}
+	if chain, err := p.ShownChain(ctx, id); err == nil {
+		out.Shown = string(certificates.Encode(chain))
+	}
+	return out
 }

@@ -104,7 +104,7 @@ func (w *Clusters) seatIn(ctx context.Context, name string) (Seat, error) {
 // Work runs the database's client in a replica's container, and returns its exit code.
 func (w *Clusters) Work(ctx context.Context, seat Seat, streams kube.Streams, words ...string) (int, error) {
 	c, scope := w.at(seat.ID.Cluster)
-	argv := seat.Profile.Client.Command(planner.Host(w.Topology, seat.ID), seat.Profile.SeedPort, words...)
+	argv := seat.Profile.Client.Command(hostNow(ctx, w, seat.ID), seat.Profile.SeedPort, words...)
 	request := kube.ExecRequest{Namespace: scope.Namespace, Pod: seat.ID.Pod(), Container: scope.Container, Argv: argv}
 	if w.Topology.Spec.Base != "" {
 		request.Argv = unshadowedClient(ctx, c.Exec, seat.Profile, planner.Host(w.Topology, seat.ID), request)

@@ -26,6 +26,7 @@ type Drilled struct {
 func (w *Clusters) Database() drills.Database {
 	return drills.Database{
 		Topology: w.Topology, Profile: w.Profile, Exec: PodsPort{w}.Exec, Secrets: secretVariables(w.Topology), Narration: w.Narration,
+		HostNow: func(ctx context.Context, id regions.ReplicaID) string { return hostNow(ctx, w, id) },
 	}
 }
 

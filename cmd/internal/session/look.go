@@ -137,6 +137,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	questions{w}.askDataVersion(ctx, out)
 	questions{w}.askSpace(ctx, out)
 	questions{w}.askPlacement(ctx, out)
+	questions{w}.askOwnSecrets(ctx, out)
 	questions{w}.askBackup(ctx, out)
 	AskStorage(ctx, w, out)
 	return out, nil

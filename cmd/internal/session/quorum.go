@@ -32,7 +32,7 @@ func (q questions) askQuorum(ctx context.Context, observed []planner.Observation
 func (q questions) output(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
-	argv := hook.Command(planner.Host(q.w.Topology, id), q.w.Profile.SeedPort)
+	argv := hook.Command(hostNow(ctx, q.w, id), q.w.Profile.SeedPort)
 	result, err := PodsPort(q).Exec(ctx, id, argv)
 	switch {
 	case ctx.Err() != nil:

@@ -44,6 +44,8 @@ certificates:
     - {file: client.root, user: root, organization: Cockroach, client: true}
   # Certificates are read again on SIGHUP; one that would not do is refused, and the former one kept (pkg/security/certificate_manager.go).
   reload: [/bin/sh, -c, kill -HUP 1]
+  # cockroachlabs.com, "Rotate Security Certificates"
+  issuedBy: cockroach cert create-node NAMES --overwrite
   print: [cat]
   port: http
 

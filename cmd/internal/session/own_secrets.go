@@ -1,0 +1,50 @@
+package session
+
+import (
+	"context"
+	"sync"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// askOwnSecrets finds out what a database of others needs to spread, of what only they can give it. It reads no Secret's content.
+func (q questions) askOwnSecrets(ctx context.Context, observed []planner.Observation) {
+	in := q.w.Input(observed)
+	found := planner.OwnSecrets{Certificates: map[regions.ReplicaID]planner.OwnCertificate{}, Exist: map[string]map[string]bool{}}
+	var group sync.WaitGroup
+	var mu sync.Mutex
+	for _, id := range planner.CertificatesAsks(in) {
+		group.Go(func() {
+			own := CertificatesOf(q.w).Own(ctx, id)
+			mu.Lock()
+			defer mu.Unlock()
+			found.Certificates[id] = own
+		})
+	}
+	for cluster, names := range planner.SecretsAsks(in) {
+		exist := map[string]bool{}
+		found.Exist[cluster] = exist
+		group.Go(func() {
+			c, scope := q.w.at(cluster)
+			for _, name := range names {
+				if has, err := c.HasSecret(ctx, scope, name); err == nil {
+					exist[name] = has
+				}
+			}
+		})
+	}
+	group.Wait()
+	q.w.Given.OwnSecrets = found
+}
+
+// hostNow returns the name under which the database knows a replica. While it spreads, only the replica's pod tells.
+func hostNow(ctx context.Context, w *Clusters, id regions.ReplicaID) string {
+	if regions.Spreads(w.Topology) {
+		c, scope := w.at(id.Cluster)
+		if pod, _, err := c.ReadPod(ctx, scope.Namespace, id.Pod()); err == nil {
+			return planner.HostIn(w.Topology, id, pod)
+		}
+	}
+	return planner.Host(w.Topology, id)
+}

@@ -1,0 +1,25 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+)
+
+// reloadStep has running replicas read the certificates in their files. The step that follows proves that they use them.
+type reloadStep struct{ stepBase }
+
+func (r reloadStep) perform(ctx context.Context) error {
+	if err := r.intend(r.step.Summary, r.observeAll(ctx, r.clusters())); err != nil {
+		return err
+	}
+	for _, id := range r.step.Payload.Targets {
+		result, err := r.database().exec(ctx, id, r.Profile.Certificates.Reload, reloadsApart)
+		if err == nil && result.ExitCode != 0 {
+			err = fmt.Errorf("exit %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
+		}
+		if err != nil {
+			return fmt.Errorf("have %s read its certificates again: %w", id, err)
+		}
+	}
+	return r.wrote("certificates", "")
+}

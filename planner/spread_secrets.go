@@ -1,0 +1,264 @@
+package planner
+
+import (
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/certificates"
+)
+
+// A database that others installed keeps its own Secrets, which quorate neither reads nor copies. So before it spreads, the replicas are
+// asked for their certificates, and the new clusters whether they have Secrets of the same names.
+
+// OwnSecrets is what was found out about those.
+type OwnSecrets struct {
+	// Certificates are those of the replicas of CertificatesAsks.
+	Certificates map[regions.ReplicaID]OwnCertificate
+	// Exist tells, by cluster, whether each Secret of SecretsAsks is there. Those that nobody may look at are left out.
+	Exist map[string]map[string]bool
+}
+
+// OwnCertificate has the chain that a replica shows, and those in its files, which it may not have read yet: in PEM, or empty if not known.
+type OwnCertificate struct{ Shown, File, Trusted string }
+
+func keepsOwnSecrets(in Input) bool {
+	return regions.Spreads(in.Topology) && !in.Topology.MountsCertificates() && !in.Offline
+}
+
+// CertificatesAsks returns the replicas whose certificates have to hold for a name that they do not have yet.
+func CertificatesAsks(in Input) []regions.ReplicaID {
+	if !keepsOwnSecrets(in) || !in.Topology.Secure() {
+		return nil
+	}
+	pic := newPicture(in)
+	return slices.DeleteFunc(toRename(pic), func(id regions.ReplicaID) bool {
+		pod := FindPod(in.seen(id.Cluster).State, id)
+		return pod == nil || !pod.Running()
+	})
+}
+
+// SecretsAsks returns, for each cluster without a replica, the Secrets that its pods will need and that its overlay does not make.
+func SecretsAsks(in Input) map[string][]string {
+	out := map[string][]string{}
+	for _, o := range in.present() {
+		if !keepsOwnSecrets(in) || len(o.State.Pods) > 0 {
+			continue
+		}
+		var needed, made []string
+		for _, object := range in.Desired[o.Cluster] {
+			switch ref := RefOf(object); {
+			case ref.Is("Secret"):
+				made = append(made, ref.Name)
+			case isCertificate(ref):
+				made = append(made, textAt(object, "spec.secretName"))
+			case ref.Is("StatefulSet"):
+				pods, _ := startup.Of(podTemplate(object), "", "", "") // a broken template is refused elsewhere
+				needed = append(needed, secretsOf(pods.Spec)...)
+			}
+		}
+		if names := slices.Compact(slices.Sorted(slices.Values(without(needed, made)))); len(names) > 0 {
+			out[o.Cluster] = names
+		}
+	}
+	return out
+}
+
+// secretsOf returns the Secrets without which a pod does not start.
+func secretsOf(spec corev1.PodSpec) []string {
+	var out []string
+	need := func(name string, optional *bool) {
+		if optional == nil || !*optional {
+			out = append(out, name)
+		}
+	}
+	for _, v := range spec.Volumes {
+		if v.Secret != nil {
+			need(v.Secret.SecretName, v.Secret.Optional)
+		}
+		for i := 0; v.Projected != nil && i < len(v.Projected.Sources); i++ {
+			if s := v.Projected.Sources[i].Secret; s != nil {
+				need(s.Name, s.Optional)
+			}
+		}
+	}
+	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
+		secretsInVariables(c, need)
+	}
+	return out
+}
+
+func secretsInVariables(c corev1.Container, need func(name string, optional *bool)) {
+	for _, v := range c.Env {
+		if v.ValueFrom != nil && v.ValueFrom.SecretKeyRef != nil {
+			need(v.ValueFrom.SecretKeyRef.Name, v.ValueFrom.SecretKeyRef.Optional)
+		}
+	}
+	for _, from := range c.EnvFrom {
+		if from.SecretRef != nil {
+			need(from.SecretRef.Name, from.SecretRef.Optional)
+		}
+	}
+}
+
+// refuseMissingSecrets refuses new clusters in which no pod could start.
+func refuseMissingSecrets(pic *picture, d *draft) {
+	asks := SecretsAsks(pic.Input)
+	for _, s := range pic.sites {
+		var missing, unknown []string
+		for _, name := range asks[s.name] {
+			if exists, known := pic.OwnSecrets.Exist[s.name][name]; !known {
+				unknown = append(unknown, regions.InLine(name))
+			} else if !exists {
+				missing = append(missing, regions.InLine(name))
+			}
+		}
+		if len(unknown) > 0 {
+			d.note(fmt.Sprintf("%s: it was not seen whether namespace %s has Secret %s, without which no replica starts there", s.name,
+				s.cluster.Namespace, strings.Join(unknown, ", ")))
+		}
+		if len(missing) > 0 {
+			d.refuse(Refusal{
+				Code: "secret-missing", Cluster: s.name,
+				Message: fmt.Sprintf("%s: namespace %s lacks Secret %s, which the pods need", s.name, s.cluster.Namespace,
+					strings.Join(missing, ", ")),
+				Hint: "quorate copies no Secret: make it there, and the namespace first if there is none" + newCertificatesText(pic, s),
+			})
+		}
+	}
+}
+
+func newCertificatesText(pic *picture, s *site) string {
+	if !pic.Topology.Secure() {
+		return ""
+	}
+	return ". The certificate of these replicas has to be of the same authority as the others, and valid for " +
+		strings.Join(wildcards(pic.Topology, s.name), " ") + " too"
+}
+
+// wildcards returns names that cover all that the zone has for the replicas of these clusters.
+func wildcards(t *regions.Topology, clusters ...string) []string {
+	zone := strings.TrimSuffix(dns.Canonical(t.Spec.DNS.Zone), ".")
+	out := []string{"*." + zone}
+	for _, cluster := range clusters {
+		out = append(out, "*."+cluster+"."+zone)
+	}
+	return out
+}
+
+// dialledAs returns the names under which a replica is reached on the way. Any seed may lead to it once others come and go.
+func dialledAs(pic *picture, id regions.ReplicaID) []string {
+	t := pic.Topology
+	out := slices.Compact([]string{HostNow(t, pic.seen(id.Cluster).State, id), Host(t, id)})
+	for slot := 0; slot < len(pic.slots) && !t.ListsMembers(); slot++ {
+		out = append(out, strings.TrimSuffix(dns.SlotName(t.Spec.DNS.Zone, slot), "."))
+	}
+	return out
+}
+
+// leafOf returns the first certificate of a chain; nil if there is none.
+func leafOf(chain string) *x509.Certificate {
+	if all, err := certificates.Parse([]byte(chain)); err == nil && len(all) > 0 {
+		return all[0]
+	}
+	return nil
+}
+
+// namesIn returns all that a certificate is valid for.
+func namesIn(leaf *x509.Certificate) []string {
+	if leaf == nil {
+		return nil
+	}
+	out := slices.Clone(leaf.DNSNames)
+	for _, address := range leaf.IPAddresses {
+		out = append(out, address.String())
+	}
+	return out
+}
+
+// unfitOwn says why the certificate that a replica will have next is of no use; empty: it will do. That is the one in its file, which
+// also has to keep the names of the one that it shows, since clients use them.
+func unfitOwn(pic *picture, id regions.ReplicaID, own OwnCertificate) string {
+	shown, next := leafOf(own.Shown), leafOf(own.File)
+	if next == nil {
+		next = shown
+	}
+	var lacks []string
+	for _, name := range slices.Concat(dialledAs(pic, id), namesIn(shown)) {
+		if next.VerifyHostname(name) != nil && !slices.Contains(next.DNSNames, name) && !slices.Contains(lacks, regions.InLine(name)) {
+			lacks = append(lacks, regions.InLine(name))
+		}
+	}
+	if len(lacks) > 0 {
+		return "is not for " + strings.Join(lacks, ", ")
+	}
+	for _, chain := range []string{own.File, own.Shown} { // replicas with either have to work together
+		held := certificates.Held{Trusted: own.Trusted, Chains: map[string]string{"": chain}}
+		if leaf := leafOf(chain); leaf != nil && own.Trusted != "" {
+			if why := held.Problem(certificates.Wanted{User: leaf.Subject.CommonName, Server: true}, nil, pic.Now); why != "" {
+				return regions.OneLine(why) + ", by the authorities in its files"
+			}
+		}
+	}
+	return ""
+}
+
+// refuseOwnCertificates refuses to give a replica a name for which its certificate does not hold.
+func refuseOwnCertificates(pic *picture, d *draft) {
+	var unseen []regions.ReplicaID
+	for _, id := range CertificatesAsks(pic.Input) {
+		own := pic.OwnSecrets.Certificates[id]
+		if leafOf(own.Shown) == nil && leafOf(own.File) == nil {
+			unseen = append(unseen, id)
+		} else if why := unfitOwn(pic, id, own); why != "" {
+			d.refuse(Refusal{
+				Code: "certificate-names", Cluster: id.Cluster, Message: "the certificate of " + id.String() + " " + why,
+				Hint: renewOwnHint(pic, own),
+			})
+		}
+	}
+	if len(unseen) > 0 {
+		d.note("it was not seen whether the certificates of " + joinIDs(unseen) + " hold for their new names: the run finds that out " +
+			"before any replica restarts")
+	}
+}
+
+// renewOwnHint lists the names of one certificate that does for the replicas of all clusters.
+func renewOwnHint(pic *picture, own OwnCertificate) string {
+	has := namesIn(leafOf(own.Shown))
+	if has == nil {
+		has = namesIn(leafOf(own.File))
+	}
+	var words []string
+	for _, name := range append(has, without(wildcards(pic.Topology, regions.ClusterNames(pic.Topology)...), has)...) {
+		words = append(words, shellWord(regions.InLine(name)))
+	}
+	how := "cert-manager: dnsNames and ipAddresses"
+	if by := pic.Profile.Certificates.IssuedBy; by != "" {
+		how = "`" + by + "`, or " + how
+	}
+	return "have the same authority issue one for " + strings.Join(words, " ") + " (" + how + "), and put it into the Secret that the " +
+		"pods mount. They have it after a minute or two; pods that copy their certificates as they start need `quorate restart` with the " +
+		"former topology"
+}
+
+// reloadOwn has the replicas read the renewed certificates that lie in their files.
+func reloadOwn(pic *picture, d *draft) {
+	stale := slices.DeleteFunc(CertificatesAsks(pic.Input), func(id regions.ReplicaID) bool {
+		own := pic.OwnSecrets.Certificates[id]
+		file := leafOf(own.File)
+		return file == nil || file.Equal(leafOf(own.Shown))
+	})
+	if len(stale) > 0 && len(pic.Profile.Certificates.Reload) > 0 {
+		d.link(Step{
+			ID: "reload", Kind: KindHook, Summary: "have " + joinIDs(stale) + " read the certificates again, without a restart",
+			Why: "those in their files hold for the new names", Payload: Payload{Hook: HookReload, Targets: stale},
+		})
+	}
+}
