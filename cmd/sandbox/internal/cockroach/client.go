@@ -194,7 +194,7 @@ func (c *Client) find(o options) (*database.Database, *database.Member, database
 	if _, err := netip.ParseAddr(host); err != nil && c.Nameless {
 		return nil, nil, 0, cannotDial(fmt.Sprintf("dial tcp: lookup %s: i/o timeout", host))
 	}
-	d, m, reach := c.World.Dial(host, c.PodUID, c.Now)
+	d, m, reach := c.World.Dial(c.World.Advertised(host, c.PodUID), c.PodUID, c.Now)
 	ip := host
 	if m != nil {
 		ip = m.IP

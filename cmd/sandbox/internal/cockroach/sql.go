@@ -63,6 +63,9 @@ func (c *Client) answer(d *database.Database, m *database.Member, statement, for
 	if strings.Contains(statement, " FROM crdb_internal.gossip_liveness AS l LEFT JOIN ") {
 		return c.members(d, m, format)
 	}
+	if strings.Contains(statement, " FROM crdb_internal.ranges_no_leases) ") {
+		return render(format, []string{"ranges"}, [][]string{{strconv.Itoa(c.World.Unspread(d, c.Now))}})
+	}
 	return query(d, m, statement, format)
 }
 
@@ -79,6 +82,8 @@ func query(d *database.Database, m *database.Member, text, format string) (strin
 		headers[0], row[0] = "crdb_internal.cluster_id", d.ClusterID
 	case "select crdb_internal.node_id()":
 		headers[0], row[0] = "crdb_internal.node_id", strconv.Itoa(m.NodeID)
+	case "select crdb_internal.cluster_id(), crdb_internal.node_id()":
+		headers, row = []string{"crdb_internal.cluster_id", "crdb_internal.node_id"}, []string{d.ClusterID, strconv.Itoa(m.NodeID)}
 	case "select version()":
 		headers[0], row[0] = "version", "CockroachDB CCL "+m.Build+" (played by the sandbox)"
 	case "select 1":

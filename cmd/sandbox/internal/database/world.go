@@ -20,6 +20,8 @@ type World struct {
 	Settings  Settings    `json:"settings"`
 	// Apart tells whether a network keeps two replicas from each other; nil: none does.
 	Apart func(a, b Replica) bool `json:"-"`
+	// Certified tells whether a replica's certificate holds for a name, or it needs none; nil: all do.
+	Certified func(r Replica, host string) bool `json:"-"`
 }
 
 // Settings are how long the database takes to get over things.
@@ -45,6 +47,8 @@ type Database struct {
 	NextID    int  `json:"next_id"`
 	// Voters of all data without a rule of its own; 0: the three of a new database.
 	Voters int `json:"voters,omitempty"`
+	// SpreadsSince is when its ranges began to move into all regions; zero: they cannot.
+	SpreadsSince time.Time `json:"spreads_since,omitzero"`
 	// Version of the data, such as 25.4. It follows the nodes unless it is held.
 	Version string `json:"version,omitempty"`
 	Held    string `json:"held,omitempty"`
@@ -164,7 +168,7 @@ func (w *World) Retain(cluster string, pods, claims map[string]bool, now time.Ti
 	return changed
 }
 
-// Settle lets nodes join whose start-up delay is over. It says whether anything changed.
+// Settle lets nodes join whose start-up delay is over, if the others reach them. It says whether anything changed.
 func (w *World) Settle(now time.Time) bool {
 	changed := false
 	for _, database := range w.Databases {
@@ -172,7 +176,7 @@ func (w *World) Settle(now time.Time) bool {
 			continue
 		}
 		for _, member := range database.Members {
-			if member.NodeID == 0 && member.PodUID != "" && !now.Before(member.ReadyAt) {
+			if member.NodeID == 0 && member.PodUID != "" && !now.Before(member.ReadyAt) && w.dialledBack(database, member) {
 				database.admit(member)
 				changed = true
 			}

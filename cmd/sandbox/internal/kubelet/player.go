@@ -86,6 +86,7 @@ func newPlayer(dir state.Dir, spec *state.Spec, log *slog.Logger) (*Player, erro
 	p.nameServers = newNameServers(dir, guests.Program(spec.Quorate), func() time.Time { return p.now() })
 	p.world.Settings = p.settings.Database
 	p.world.Apart = func(a, b database.Replica) bool { return spec.Policies && p.apart(a, b) || p.processes.strangers(a, b) }
+	p.world.Certified = p.processes.certified
 	for _, cluster := range spec.Clusters {
 		p.addresses[cluster.Name], err = pods.NewAddresses(cluster.PodCIDR, saved.Addresses[cluster.Name])
 		if err != nil {

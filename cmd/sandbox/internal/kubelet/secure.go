@@ -33,8 +33,9 @@ func (s *session) files(pod *corev1.Pod, container, dir string) (security.Files,
 	if i < 0 {
 		return security.Files{}, fmt.Errorf("container not found (%q)", container)
 	}
+	copied := security.Copied(pod, &pod.Spec.Containers[i], dir)
 	return security.Mounted(pod, &pod.Spec.Containers[i], dir, func(name string) *corev1.Secret {
-		return s.player.processes.bring(pod, name, s.secret(pod.Namespace, name))
+		return s.player.processes.bring(pod, name, s.secret(pod.Namespace, name), copied)
 	})
 }
 

@@ -45,12 +45,12 @@ func (p *processes) of(pod *corev1.Pod) *process {
 	return found
 }
 
-// bring gives a pod a Secret as it is now; one that is deleted stays in a pod that runs.
-func (p *processes) bring(pod *corev1.Pod, name string, now *corev1.Secret) *corev1.Secret {
+// bring gives a pod a Secret as it is now; one that is deleted stays in a pod that runs, and so does the copy that it made as it started.
+func (p *processes) bring(pod *corev1.Pod, name string, now *corev1.Secret, copied bool) *corev1.Secret {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	mounted := p.of(pod).mounted
-	if now != nil {
+	if now != nil && (!copied || !running(pod) || mounted[name] == nil) {
 		mounted[name] = now
 	}
 	if now == nil && !running(pod) {
@@ -79,6 +79,18 @@ func (p *processes) forget(uid types.UID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.byID, uid)
+}
+
+// certified tells whether the certificate that a node has read holds for a name. One that runs without needs none.
+func (p *processes) certified(r database.Replica, host string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	in := p.byID[types.UID(r.PodUID)]
+	if in == nil || in.read == nil {
+		return true
+	}
+	node, err := in.read.Node()
+	return err == nil && node.Certificates[0].Leaf.VerifyHostname(host) == nil
 }
 
 // strangers tells whether two nodes have no connection, and would refuse each other's.

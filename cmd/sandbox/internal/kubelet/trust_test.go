@@ -73,7 +73,7 @@ func TestWhomNodesKnow(t *testing.T) {
 	reads := func(of *corev1.Pod, again bool) {
 		t.Helper()
 		files, err := security.Mounted(of, &of.Spec.Containers[0], "/certs", func(name string) *corev1.Secret {
-			return p.bring(of, name, present[of.UID])
+			return p.bring(of, name, present[of.UID], false)
 		})
 		if err != nil {
 			t.Fatal(err)

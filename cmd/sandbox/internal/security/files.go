@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,17 +37,46 @@ func Mounted(pod *corev1.Pod, container *corev1.Container, dir string, secret fu
 	for _, v := range container.Env {
 		files.trusting = files.trusting || v.Name == "COCKROACH_SKIP_KEY_PERMISSION_CHECK" && v.Value == "true"
 	}
+	volume := volumeAt(pod, container, dir)
+	if source := sourceOf(pod, volume); source != nil {
+		err := files.read(pod, *source, secret)
+		files.mode = 0o400
+		return files, err
+	}
+	return files, files.read(pod, volume, secret)
+}
+
+// Copied tells whether the files of a directory are copies that the pod made as it started.
+func Copied(pod *corev1.Pod, container *corev1.Container, dir string) bool {
+	return sourceOf(pod, volumeAt(pod, container, dir)) != nil
+}
+
+// volumeAt is the volume that a container has at a directory; the zero value if it has none.
+func volumeAt(pod *corev1.Pod, container *corev1.Container, dir string) corev1.Volume {
 	for _, mount := range container.VolumeMounts {
-		if strings.TrimSuffix(mount.MountPath, "/") != strings.TrimSuffix(dir, "/") {
-			continue
-		}
 		for _, volume := range pod.Spec.Volumes {
-			if volume.Name == mount.Name {
-				return files, files.read(pod, volume, secret)
+			if volume.Name == mount.Name && strings.TrimSuffix(mount.MountPath, "/") == strings.TrimSuffix(dir, "/") {
+				return volume
 			}
 		}
 	}
-	return files, errNone
+	return corev1.Volume{}
+}
+
+// sourceOf is the volume of Secrets that an init container has beside an empty one. It is taken to copy the files and to close the keys
+// to others, as the one of the vendor's Helm chart does.
+func sourceOf(pod *corev1.Pod, empty corev1.Volume) *corev1.Volume {
+	for _, c := range pod.Spec.InitContainers {
+		mounts := func(v corev1.Volume) bool {
+			return slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == v.Name })
+		}
+		for _, v := range pod.Spec.Volumes {
+			if empty.EmptyDir != nil && mounts(empty) && mounts(v) && (v.Secret != nil || v.Projected != nil) {
+				return &v
+			}
+		}
+	}
+	return nil
 }
 
 // MissingSecret is one that a pod mounts and that does not exist.
