@@ -77,6 +77,29 @@ func TestQuotaIsRaised(t *testing.T) {
 	}
 }
 
+// A run that ends after the last update leaves no member to restart, and still something to do.
+func TestQuotaRunEndsBeforeDisarming(t *testing.T) {
+	t.Parallel()
+	simulate(t, defaults(), func(f *fleet) {
+		fullEtcd(f)
+		raised := quotaOf("128Mi")
+		c := f.prepare(raised, "raise")
+		c.on = func(e rollout.Event) {
+			if e.Type == rollout.EventStepStart && e.Step == "disarm" {
+				c.cancel()
+			}
+		}
+		if err := c.execute(); err == nil || f.holds("64Mi") {
+			t.Fatalf("it ended with %v, or the alarm is gone", err)
+		}
+		f.mustApply(raised, "again")
+		f.writesAgain(raised)
+		if got := f.tookDown(); !slices.Equal(got, updateOrder(raised)) {
+			t.Errorf("taken down: %v", got)
+		}
+	})
+}
+
 // One apply enlarges the volumes and raises the quota.
 func TestQuotaWithLargerVolumes(t *testing.T) {
 	t.Parallel()
