@@ -42,14 +42,15 @@ func repair(pic *picture, d *draft) {
 // updatedBefore counts the replicas that already run the desired template because of a run that ended before it had checked
 // them. The last of them may be that run's canary. Where all run that template, it leaves out those that have yet to restart to grow.
 func updatedBefore(pic *picture, unverified string) int {
-	n, outdated := 0, 0
+	n, outdated, members := 0, 0, 0
 	for _, p := range pic.pools() {
 		if unverified != "" && p.live != nil {
 			n, outdated = n+p.replicas()-len(p.outdated()), outdated+len(p.outdated())
 		}
+		members += p.members
 	}
-	if n > 0 && outdated == 0 {
-		n -= len(slices.DeleteFunc(toRemount(pic), func(id regions.ReplicaID) bool { return !pic.serves(id) }))
+	if left := toRemount(pic); n > 0 && outdated == 0 && len(left) > 0 {
+		return members - len(slices.DeleteFunc(left, func(id regions.ReplicaID) bool { return !pic.serves(id) }))
 	}
 	return n
 }

@@ -95,6 +95,7 @@ func diskKinds() []kind {
 		resizes("growth", whileMounted, five, five.sized("2Gi"), 0),
 		resizes("growth-and-image", whileMounted, five, five.sized("2Gi").at(imageTwo), 5),
 		resizes("restart-to-grow-in-use", whileDetached, five, five.sized("2Gi"), 5).by((*fleet).restartToGrow),
+		resizes("restart-to-grow-members", whileDetached, three, three.sized("2Gi"), 3).by((*fleet).restartToGrow),
 		templates,
 		movesAll("replace-all-members", three),
 	}
@@ -104,7 +105,6 @@ func diskKinds() []kind {
 	return append(out,
 		resizes("growth-and-members", whileMounted, three, fiveMembers().sized("2Gi"), 0),
 		resizes("restart-to-grow-on-node", atNextMount, five, five.sized("2Gi"), 5).by((*fleet).restartToGrow),
-		resizes("restart-to-grow-members", whileDetached, three, three.sized("2Gi"), 3).by((*fleet).restartToGrow),
 		movesAll("replace-all-nodes", five),
 	)
 }
