@@ -115,6 +115,9 @@ func (r replacement) giveUp(d *draft) {
 	case r.takesDown() && r.among:
 		if step.Why = "its volume is not as the topology says"; !r.follows {
 			r.awaitWhole(d, "before") // an earlier run may have died while the data of another replica was on its way
+			if done := replacedBefore(r.picture); done > 0 && r.earlier == nil {
+				soak(d, r.stepID("before"), soakTime(r.picture, done-1))
+			}
 		}
 	case r.takesDown():
 		step.Why = "you named it, although it serves"

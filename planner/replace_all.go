@@ -68,6 +68,14 @@ func toReplace(pic *picture) []replacement {
 	return ended
 }
 
+// replacedBefore counts the replicas that a run has replaced which did not come to its end.
+func replacedBefore(pic *picture) int {
+	return len(slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool {
+		earlier := replacementOf(pic, id).earlier
+		return earlier == nil || !earlier.Ended
+	}))
+}
+
 // refuseFormerTemplates refuses while a new disk would be like the old one.
 func refuseFormerTemplates(pic *picture, d *draft, _ []replacement) {
 	for _, p := range pic.pools() {
@@ -105,9 +113,7 @@ func refuseEach(pic *picture, d *draft, due []replacement) {
 		return
 	}
 	// Nothing is waited for before the disk of a replica that is down goes, and the data of another one may still be on its way.
-	early := due[0].earlier == nil && slices.ContainsFunc(pic.wanted(), func(id regions.ReplicaID) bool {
-		return replacementOf(pic, id).earlier != nil
-	})
+	early := due[0].earlier == nil && replacedBefore(pic) > 0
 	others := slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool {
 		return !d.members.Down[id] || !early && (len(due) < 2 || id == due[0].id())
 	})

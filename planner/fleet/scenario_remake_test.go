@@ -153,7 +153,7 @@ func TestAGrowthIsRehearsed(t *testing.T) {
 			in, c := f.flagged(w.sized("2Gi"), "saved", func(in *planner.Input) { in.RestartToGrow = restarts })
 			saved := planner.Save(c.plan, in)
 			before, _ := Former(saved, in)
-			model := New(in.Topology, Assumptions{Start: assumed.Start, Restart: assumed.Restart, UIDs: UIDs(saved), GrowsAtMount: restarts})
+			model := New(in.Topology, Assumptions{Start: assumed.Start, Restart: time.Minute, UIDs: UIDs(saved), GrowsAtMount: restarts})
 			before = model.Observe(before)
 			assert.NilError(f.t, model.Bring(f.t.Context(), before, planner.Build(before)))
 			_, err := model.Course(f.t.Context(), model.Observe(in), saved.Plan)
@@ -231,6 +231,8 @@ func TestReplaceAllAndAReplicaThatIsDown(t *testing.T) {
 			f.killedWhen(f.moveAll(fast, "killed"), func() bool {
 				return slices.ContainsFunc(f.clusters["west"].record.Moves, func(m regions.Move) bool { return m.Ended })
 			})
+			steps := f.moveAll(fast, "look").plan.Steps // the soak after the first one is still owed
+			assert.Check(f.t, steps[1].Kind == planner.KindSoak && steps[1].Payload.Duration == "2m0s", "%v", steps[:2])
 			f.hang("east/bank-0")
 			f.isRefused(f.moveAll(fast, "again"), "replicas-down")
 		})
