@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-multierror"
+
+	"quorate.dev/quorate/regions"
 )
 
 // Cluster is one cluster of the database, as it was found.
@@ -22,6 +24,9 @@ type Cluster struct {
 	NodeZones    map[string]string
 	// Domain is the cluster's DNS domain, such as cluster.local. It is empty if that could not be read.
 	Domain string
+	// Offers and Policies, the NetworkPolicies of the namespace, are read only if the database is to spread.
+	Offers   regions.ClusterResources
+	Policies []map[string]any
 }
 
 // Options say what the objects do not tell.
@@ -38,11 +43,15 @@ type Options struct {
 	Model string
 	// Unasked says why the commands of the database's profile cannot run in its container, so that profile generic is used instead.
 	Unasked string
+	// Into are the clusters into which the database is to spread.
+	Into []Cluster
+	// Replicas says how many replicas clusters are to have then, by their names; the others get a number that suits.
+	Replicas map[string]int
 }
 
 // Result is what was written.
 type Result struct {
-	// Files has topology.yaml and base/…, by slash-separated path.
+	// Files has topology.yaml and base/…, and with Options.Into SpreadFile and spread/…, by slash-separated path.
 	Files map[string][]byte
 	// Notes are for people: what was left alone, and what is not known.
 	Notes []string
@@ -92,12 +101,15 @@ func Files(clusters []Cluster, o Options) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	topology, err := writeTopology(all, sets, db, o)
+	topology, _, err := writeTopology(all, sets, db, o)
 	if err != nil {
 		return Result{}, err
 	}
 	files["topology.yaml"] = topology
 	out.Files = files
+	if len(o.Into) > 0 {
+		return spread(out, all, sets, db, o)
+	}
 	return out, nil
 }
 

@@ -20,15 +20,18 @@ type collected struct {
 	notes   []string
 	// domainGuessed: nothing says what the cluster's DNS domain is.
 	domainGuessed bool
+	// sizes has the number of replicas of each StatefulSet, and patches the lines of the cluster's patches in the topology.
+	sizes   map[string]int
+	patches []string
 }
 
 // collect finds the StatefulSets and what belongs to their pods: Services and PodDisruptionBudgets that select them, ConfigMaps
 // and ServiceAccounts that they name, and the Roles of these accounts.
 func collect(c Cluster, names []string) collected {
-	f := collected{Cluster: c}
+	f := collected{Cluster: c, sizes: map[string]int{}}
 	for _, set := range ofKind(c.Objects, "StatefulSet") {
 		if slices.Contains(names, nameOf(set)) {
-			f.sets = append(f.sets, set)
+			f.sets, f.sizes[nameOf(set)] = append(f.sets, set), number(set, 1, "spec", "replicas")
 		}
 	}
 	slices.SortFunc(f.sets, func(a, b map[string]any) int { return strings.Compare(nameOf(a), nameOf(b)) })

@@ -1,7 +1,10 @@
 package adopt
 
 import (
+	"cmp"
 	"slices"
+
+	"quorate.dev/quorate/kustomize/profiles"
 )
 
 // database is what the pod templates tell about the database.
@@ -14,6 +17,14 @@ type database struct {
 	image        string // likewise
 	model        string // how it counts its votes, as in survive.model; empty if that is not known
 	notes        []string
+	unknown      string // why its profile is generic
+	spreads      bool   // it is described as it is to be
+}
+
+// facts returns what its profile knows.
+func (db *database) facts() profiles.Facts {
+	facts, _ := profiles.Of(db.profile)
+	return facts
 }
 
 // recognise finds out which database it is. If anything is not fully understood, the database counts as generic: then its
@@ -37,17 +48,19 @@ func recognise(clusters []collected, sets []string, o Options) database {
 	}
 	switch {
 	case how == (start{}):
-		db.notes = append(db.notes, "quorate does not know this database: an update only waits for ready pods and for the pauses between "+
-			"them, and no database ID is recorded")
+		db.unknown = "quorate does not know this database"
+		db.notes = append(db.notes, db.unknown+": an update only waits for ready pods and for the pauses between them, and no database ID "+
+			"is recorded")
+		return db
 	case len(sets) > 1 || !same(starts) || db.container == "":
-		db.notes = append(db.notes, "this is "+how.title+", but it is not started in the same way everywhere"+unchecked)
-	case how.why != "":
-		db.notes = append(db.notes, "this is "+how.title+", but "+how.why+unchecked)
-	case o.Unasked != "":
-		db.notes = append(db.notes, "this is "+how.title+", but "+o.Unasked+unchecked)
+		db.unknown = "this is " + how.title + ", but it is not started in the same way everywhere"
+	case how.why != "" || o.Unasked != "":
+		db.unknown = "this is " + how.title + ", but " + cmp.Or(how.why, o.Unasked)
 	default:
 		db.profile, db.advertised, db.certificates = how.profile, how.advertised, how.certificates
+		return db
 	}
+	db.notes = append(db.notes, db.unknown+unchecked)
 	return db
 }
 

@@ -91,3 +91,13 @@ func copied(v any) any {
 	}
 	return v
 }
+
+// named returns the object of a kind with a name, or nil.
+func named(objects []map[string]any, kind, name string) map[string]any {
+	for _, o := range ofKind(objects, kind) {
+		if nameOf(o) == name {
+			return o
+		}
+	}
+	return nil
+}

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"quorate.dev/quorate/kustomize/profiles"
 	"quorate.dev/quorate/kustomize/startup"
 )
 
@@ -24,7 +23,7 @@ func mainContainer(c collected, set map[string]any) (map[string]any, start) {
 	known, found := pods.Start()
 	for _, container := range all {
 		if err == nil && found && text(container, "name") == known.Container {
-			return container, readStart(known.Known, c.Cluster, known.Command)
+			return container, readStart(known, c, set)
 		}
 	}
 	for _, container := range all {
@@ -37,7 +36,8 @@ func mainContainer(c collected, set map[string]any) (map[string]any, start) {
 
 // readStart reads under which names the replicas know one another, and where their certificates are. It also checks the port,
 // since the commands of a profile use the profile's own.
-func readStart(known profiles.Facts, c Cluster, line startup.Command) start {
+func readStart(started startup.Start, c collected, set map[string]any) start {
+	known, line := started.Known, started.Command
 	how, flags := start{profile: known.Name, title: known.Running.Title, model: known.Model}, known.Running
 	because := func(format string, args ...any) start {
 		how.why = fmt.Sprintf(format, args...)
@@ -45,6 +45,12 @@ func readStart(known profiles.Facts, c Cluster, line startup.Command) start {
 	}
 	if !known.Topology.OwnBase {
 		return because("profile %s is for databases that quorate installs itself", known.Name)
+	}
+	if len(flags.URLs) > 0 {
+		if where := changesMembers(known, c, set); where != "" {
+			return because("%s adds or removes members by itself, behind quorate's back (take that out first, in an update of its own)", where)
+		}
+		return readURLs(how, started, c.Cluster)
 	}
 	if !line.On(flags.Insecure) {
 		how.certificates, _ = line.Value([]string{flags.Certificates})
@@ -67,7 +73,7 @@ func readStart(known profiles.Facts, c Cluster, line startup.Command) start {
 	if strings.ContainsAny(host, "$`() :") || !strings.Contains(host, "{pod}") {
 		return because("quorate could not read the name under which a node is known (%s)", value)
 	}
-	how.advertised = pattern(host, c)
+	how.advertised = pattern(host, c.Cluster)
 	return how
 }
 

@@ -3,6 +3,7 @@ package adopt
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,14 +14,14 @@ import (
 
 // writeTopology writes the topology with a comment for each choice. It promises the most that the layout can keep, as computed
 // by regions.Parse. The error lists what Parse finds wrong.
-func writeTopology(clusters []collected, sets []string, db database, o Options) ([]byte, error) {
+func writeTopology(clusters []collected, sets []string, db database, o Options) ([]byte, regions.Failure, error) {
 	name := cmp.Or(o.Name, sets[0])
 	draft := topologyText(clusters, sets, db, o, name, "")
 	t, problems := regions.Parse([]byte(draft), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
-		return nil, fmt.Errorf("no valid topology can be made from what was found: %w", errs)
+		return nil, "", fmt.Errorf("no valid topology can be made from what was found: %w", errs)
 	}
-	return []byte(topologyText(clusters, sets, db, o, name, survival(t, db))), nil
+	return []byte(topologyText(clusters, sets, db, o, name, survival(t, db))), t.Spec.Survive.Failure, nil
 }
 
 // survival writes the promise that was computed.
@@ -31,6 +32,11 @@ func survival(t *regions.Topology, db database) string {
   # group (etcd, ZooKeeper), write model: quorum-group; the strongest promise that the layout keeps is then computed.
   survive: {model: none}
 `
+	}
+	if db.spreads {
+		return fmt.Sprintf(`  # The strongest promise that the new layout keeps. quorate status says when the data is spread as it needs.
+  survive: {failure: %s, voters: %d}
+`, s.Failure, s.Voters)
 	}
 	model := ""
 	if db.profile == "generic" {
@@ -45,7 +51,11 @@ func survival(t *regions.Topology, db database) string {
 func topologyText(clusters []collected, sets []string, db database, o Options, name, survive string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	line("# %s as it runs now. Applying this restarts no pod; `quorate plan` shows what it changes.", name)
+	if db.spreads {
+		line("# %s as it is to be. Applying this restarts each replica once, and then adds the new ones; `quorate plan` shows how.", name)
+	} else {
+		line("# %s as it runs now. Applying this restarts no pod; `quorate plan` shows what it changes.", name)
+	}
 	line("apiVersion: %s\nkind: %s\nmetadata: {name: %s}\nspec:", regions.APIVersion, regions.Kind, scalar(name))
 	line("  profile: %s\n  base: ./base", db.profile)
 	switch {
@@ -55,19 +65,8 @@ func topologyText(clusters []collected, sets []string, db database, o Options, n
 	case db.container != "":
 		line("  container: %s # the database's; its image is in the base", scalar(db.container))
 	}
-	if db.advertised != "" {
-		line("  # The names by which the replicas already know each other. They stay.")
-		line("  advertised: %s", scalar(db.advertised))
-	}
-	switch {
-	case db.profile == "generic":
-	case db.certificates == "":
-		line("  tls: {mode: disabled} # as it runs now; certificates cannot be added by a rolling change")
-	default:
-		line("  # The replicas keep their certificates. quorate's commands run in the database's container and use those of user root " +
-			"there.")
-		line("  tls: {mode: secret, directory: %s}", scalar(db.certificates))
-	}
+	writeNames(line, db)
+	writeCertificates(line, db)
 	line("  locality: {zone: none} # the base says what the replicas know about zones")
 	switch {
 	case survive != "":
@@ -75,15 +74,48 @@ func topologyText(clusters []collected, sets []string, db database, o Options, n
 	case db.model != "" && db.profile == "generic":
 		line("  survive: {model: %s}", scalar(db.model))
 	}
-	writeZone(line, o)
+	writeZone(line, db, o)
 	line("  regions:")
 	writeRegions(line, clusters, name, sets)
 	return b.String()
 }
 
-func writeZone(line func(string, ...any), o Options) {
-	line("  # The replicas keep the names by which they know each other. In this zone each gets a second one, <pod>.<cluster>.<zone>,")
-	line("  # for clients; quorate also uses it to check that a replica is back before it continues with the next one.")
+func writeNames(line func(string, ...any), db database) {
+	switch {
+	case db.spreads:
+		line("  # quorate gives the replicas their names in the zone, the seeds and their region, in variables.")
+		line("  spread: %s", regions.SpreadEnabled)
+		line("  components: [./%s] # changes the database's command so that it uses them", componentDir)
+		if db.facts().Members.ListedIn != "" {
+			line("  membership: %s # quorate adds and removes members, one at a time", regions.MembershipDynamic)
+		}
+	case db.advertised != "":
+		line("  # The names by which the replicas already know each other. They stay.")
+		line("  advertised: %s", scalar(db.advertised))
+	}
+}
+
+func writeCertificates(line func(string, ...any), db database) {
+	switch {
+	case db.profile == "generic":
+	case db.certificates == "" && db.facts().Certificates.Optional:
+		line("  tls: {mode: disabled} # as it runs now")
+	case db.certificates == "":
+		line("  tls: {mode: disabled} # as it runs now; certificates cannot be added by a rolling change")
+	default:
+		line("  # The replicas keep their certificates. quorate's commands run in the database's container and use those of user root " +
+			"there.")
+		line("  tls: {mode: secret, directory: %s}", scalar(db.certificates))
+	}
+}
+
+func writeZone(line func(string, ...any), db database, o Options) {
+	if db.spreads {
+		line("  # The replicas know each other as <pod>.<cluster>.<zone>, so the DNS of every cluster must find this zone: quorate dns stub.")
+	} else {
+		line("  # The replicas keep the names by which they know each other. In this zone each gets a second one, <pod>.<cluster>.<zone>,")
+		line("  # for clients; quorate also uses it to check that a replica is back before it continues with the next one.")
+	}
 	line("  dns:\n    zone: %s", scalar(o.Zone))
 	if len(o.Authorities) == 0 {
 		line("    # No name server answers for this zone yet. Outside of a sandbox quorate needs one before it can run a plan: run " +
@@ -124,6 +156,9 @@ func writeRegions(line func(string, ...any), clusters []collected, name string, 
 			if zones := zonesOf(c); len(zones) > 0 {
 				line("          zones: [%s]", strings.Join(scalars(zones), ", "))
 			}
+			if len(c.patches) > 0 {
+				line("          patches:\n            %s", strings.Join(c.patches, "\n            "))
+			}
 		}
 	}
 }
@@ -131,16 +166,12 @@ func writeRegions(line func(string, ...any), clusters []collected, name string, 
 // replicas returns the sizes in a cluster: a single number if the only StatefulSet has the name of the deployment, or else the
 // size of each.
 func replicas(c collected, name string, sets []string) string {
-	sizes := map[string]int{}
-	for _, set := range c.sets {
-		sizes[nameOf(set)] = number(set, 1, "spec", "replicas")
-	}
 	if len(sets) == 1 && sets[0] == name {
-		return fmt.Sprintf("replicas: %d", sizes[name])
+		return fmt.Sprintf("replicas: %d", c.sizes[name])
 	}
 	var pools []string
-	for _, set := range c.sets {
-		pools = append(pools, fmt.Sprintf("%s: %d", scalar(nameOf(set)), sizes[nameOf(set)]))
+	for _, set := range slices.Sorted(maps.Keys(c.sizes)) {
+		pools = append(pools, fmt.Sprintf("%s: %d", scalar(set), c.sizes[set]))
 	}
 	return "pools: {" + strings.Join(pools, ", ") + "}"
 }

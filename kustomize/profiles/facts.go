@@ -21,6 +21,8 @@ type Facts struct {
 	Model string `yaml:"model"`
 	// DefaultVoters has the number of voters in a group, by the failure that it should survive: node, zone, region.
 	DefaultVoters map[string]int `yaml:"defaultVoters"`
+	// Ports has the database's ports by name.
+	Ports map[string]int `yaml:"ports"`
 	// SeedPort is the port at which the replicas know one another.
 	SeedPort int `yaml:"seedPort"`
 	Members  struct {
@@ -117,6 +119,14 @@ type Running struct {
 	Hostname bool `yaml:"hostname"`
 	// Listens are the flags that change a port.
 	Listens []string `yaml:"listens"`
+	// URLs is set if the replicas know one another by URLs. It has the flags with URLs, and the name of the port that each must have.
+	URLs map[string]string `yaml:"urls" json:"-"`
+	// VariablePrefix is set if every flag can be given as a variable instead: --a-b as the prefix and A_B.
+	VariablePrefix string `yaml:"variablePrefix" json:"-"`
+	// ConfigFile is the flag with a file that takes the place of all flags and variables.
+	ConfigFile string `yaml:"configFile" json:"-"`
+	// ChangesMembers is a regular expression that matches a script which adds or removes members.
+	ChangesMembers string `yaml:"changesMembers" json:"-"`
 	// Spread says how that command has to change for spec.spread.
 	Spread Spread `yaml:"spread" json:"-"`
 }
@@ -128,8 +138,12 @@ type Spread struct {
 	Variables []string `yaml:"variables"`
 	// With are the arguments that it needs instead.
 	With []string `yaml:"with"`
-	// UnlessSet are arguments that suit a wide network. They are added where the manifests say nothing about their flags.
+	// UnlessSet are arguments that suit a wide network, and one another. They are added if the manifests set none of their flags.
 	UnlessSet []string `yaml:"unlessSet"`
+	// Needs are flags that must be set, because their defaults depend on what changes.
+	Needs []string `yaml:"needs"`
+	// Place is the flag with the tiers of a replica's place, such as region=a,zone=b, to which rules in the database may refer.
+	Place string `yaml:"place"`
 }
 
 // Names returns the names of the built-in profiles, sorted, without reading the profiles.

@@ -18,18 +18,33 @@ import (
 // running pod knows stays as it was written, with its dollar sign.
 type Command []string
 
-// commandsOf returns the commands that a container runs: its command line, or the commands of a script in it.
-func commandsOf(container corev1.Container, known variables) []Command {
+// commandsOf returns the commands that a container runs: its command line, or the commands of a script in it. It also returns the
+// variables with those that the script sets.
+func commandsOf(container corev1.Container, known variables) ([]Command, variables) {
+	words := known.line(container)
+	if i := scriptAt(words); i >= 0 {
+		return commandsIn(words[i], known)
+	}
+	return []Command{words}, known
+}
+
+// line returns the command and the arguments of a container as the kubelet passes them on.
+func (v variables) line(container corev1.Container) Command {
 	var words Command
 	for _, word := range slices.Concat(container.Command, container.Args) {
-		words = append(words, known.expand(word))
+		words = append(words, v.expand(word))
 	}
-	for i, word := range words {
+	return words
+}
+
+// scriptAt returns which word is a script for a shell, or -1.
+func scriptAt(words Command) int {
+	for i := range words {
 		if i > 0 && scriptFollows.MatchString(words[i-1]) && isShell(words[:i]) {
-			return commandsIn(word, known)
+			return i
 		}
 	}
-	return []Command{words}
+	return -1
 }
 
 // scriptFollows matches -c among the options of a shell, such as -ecx.
@@ -47,10 +62,10 @@ func isShell(words Command) bool {
 }
 
 // commandsIn returns the commands in a shell script, including those inside conditions and loops.
-func commandsIn(script string, known variables) []Command {
+func commandsIn(script string, known variables) ([]Command, variables) {
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
-		return []Command{strings.Fields(script)} // this shows what it starts, but not with which names
+		return []Command{strings.Fields(script)}, known // this shows what it starts, but not with which names
 	}
 	known = known.assigned(parsed)
 	var out []Command
@@ -64,7 +79,7 @@ func commandsIn(script string, known variables) []Command {
 		}
 		return true
 	})
-	return out
+	return out, known
 }
 
 // Value returns the value of the last of the given flags, whether it follows = or is the next word.

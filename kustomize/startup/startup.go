@@ -5,6 +5,7 @@ package startup
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,11 +22,13 @@ type Pods struct {
 	Service   string // the governing Service
 	Namespace string
 	Domain    string // the cluster's DNS domain, such as cluster.local
+	metadata  map[string]any
 }
 
 // Of reads the pods of a StatefulSet from its spec.template. What it refuses, every API server would refuse too.
 func Of(template map[string]any, service, namespace, domain string) (Pods, error) {
 	p := Pods{Service: service, Namespace: namespace, Domain: domain}
+	p.metadata, _ = template["metadata"].(map[string]any)
 	spec, _ := template["spec"].(map[string]any)
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(spec, &p.Spec); err != nil {
 		return Pods{}, fmt.Errorf("read the pod template: %w", err)
@@ -41,19 +44,40 @@ func (p Pods) Host() string { return "{pod}." + p.Service + "." + p.Namespace + 
 type Start struct {
 	Container string
 	Known     profiles.Facts
+	// Command is the first of the calls that start it, of which a script may have several. Where the image's own entry point does
+	// that, it has only the arguments.
 	Command   Command
+	calls     []Command
 	variables variables
 }
 
-// Unspread returns the flags that keep the command from following spec.spread: those that it must not have, unless they say what the
+// Setting returns the value of a flag, or of the variable that stands for it.
+func (s Start) Setting(flag string) (value string, found bool) {
+	if value, found = s.Command.Value([]string{flag}); !found {
+		value, found = s.variables[s.variableFor(flag)]
+	}
+	return value, found
+}
+
+// variableFor returns the name of the variable that stands for a flag. It is empty if the database has none.
+func (s Start) variableFor(flag string) string {
+	if s.Known.Running.VariablePrefix == "" {
+		return ""
+	}
+	return s.Known.Running.VariablePrefix + strings.ToUpper(strings.ReplaceAll(strings.TrimLeft(flag, "-"), "-", "_"))
+}
+
+// Unspread returns the flags that keep a call from following spec.spread: those that it must not have, unless they say what the
 // profile says, and those that it lacks.
 func (s Start) Unspread() []string {
 	how := s.Known.Running.Spread
 	var out []string
 	for _, flag := range how.Without {
-		value, has := s.Command.Value([]string{flag})
 		at := slices.IndexFunc(how.With, func(argument string) bool { return strings.HasPrefix(argument, flag+"=") })
-		if at < 0 && has || at >= 0 && flag+"="+value != s.variables.expand(how.With[at]) {
+		if slices.ContainsFunc(s.calls, func(call Command) bool {
+			value, has := call.Value([]string{flag})
+			return at < 0 && has || at >= 0 && flag+"="+value != s.variables.expand(how.With[at])
+		}) {
 			out = append(out, flag)
 		}
 	}
@@ -63,25 +87,78 @@ func (s Start) Unspread() []string {
 // Variable returns the value of a variable of the container; empty: it has none of that name.
 func (s Start) Variable(name string) string { return s.variables[name] }
 
-// Start finds the first container that starts a known database.
+// Start finds the first container that starts a known database: by its command, or else by what it gives to its image's entry point.
 func (p Pods) Start() (Start, bool) {
-	for _, container := range p.Spec.Containers {
-		if start, found := startOf(container, p.variablesOf(container)); found {
-			return start, true
+	for _, find := range []func(corev1.Container, variables) (Start, bool){startOf, entryPointOf} {
+		for _, container := range p.Spec.Containers {
+			if start, found := find(container, p.variablesOf(container)); found {
+				return start, true
+			}
 		}
 	}
 	return Start{}, false
 }
 
 func startOf(container corev1.Container, known variables) (Start, bool) {
-	for _, command := range commandsOf(container, known) {
+	commands, known := commandsOf(container, known)
+	for _, command := range commands {
 		for _, facts := range profiles.All() {
-			if matches(facts.Running.Start, strings.Join(command, " ")) {
-				return Start{container.Name, facts, command, known}, true
+			if !starts(facts, command) {
+				continue
 			}
+			start := Start{Container: container.Name, Known: facts, variables: known}
+			for _, call := range commands {
+				if starts(facts, call) {
+					start.calls = append(start.calls, spelled(facts, call))
+				}
+			}
+			start.Command = start.calls[0]
+			return start, true
 		}
 	}
 	return Start{}, false
+}
+
+// entryPointOf recognises a container without a command by the setting with its advertised name, if no other database has that.
+func entryPointOf(container corev1.Container, known variables) (Start, bool) {
+	words := known.line(container)
+	if len(container.Command) > 0 || len(words) > 0 && !strings.HasPrefix(words[0], "-") {
+		return Start{}, false
+	}
+	for _, facts := range profiles.All() {
+		if facts.Running.VariablePrefix == "" {
+			continue
+		}
+		call := spelled(facts, words)
+		start := Start{Container: container.Name, Known: facts, Command: call, calls: []Command{call}, variables: known}
+		if _, found := start.Setting(facts.Running.Advertised[0]); found {
+			return start, true
+		}
+	}
+	return Start{}, false
+}
+
+// starts reports whether a command starts the database. A directory may have the name of its program.
+func starts(facts profiles.Facts, command Command) bool {
+	if len(command) == 0 || slices.Contains(command, "--version") || slices.Contains(command, "--help") {
+		return false
+	}
+	return !namesPaths.MatchString(path.Base(command[0])) && matches(facts.Running.Start, strings.Join(command, " "))
+}
+
+// namesPaths matches the programs that scripts give a path without running it.
+var namesPaths = regexp.MustCompile(`^(\[|cat|cd|chgrp|chmod|chown|cp|df|du|echo|find|install|ln|ls|mkdir|mv|printf|rm|stat|test|touch)$`)
+
+// spelled gives a flag two dashes where it has one, as programs in Go allow.
+func spelled(facts profiles.Facts, command Command) Command {
+	out := slices.Clone(command)
+	for i, word := range out {
+		flag, _, _ := strings.Cut("-"+word, "=")
+		if slices.Contains(slices.Concat(facts.Running.Spread.Without, facts.Running.Spread.Needs), flag) {
+			out[i] = "-" + word
+		}
+	}
+	return out
 }
 
 func matches(expression, line string) bool {
@@ -122,5 +199,13 @@ func (p Pods) field(ref *corev1.ObjectFieldSelector) string {
 	case ref.FieldPath == "metadata.namespace":
 		return p.Namespace
 	}
+	if m := keyOfPod.FindStringSubmatch(ref.FieldPath); m != nil {
+		all, _ := p.metadata[m[1]].(map[string]any)
+		value, _ := all[m[2]].(string)
+		return value
+	}
 	return ""
 }
+
+// keyOfPod matches the path of one label or annotation.
+var keyOfPod = regexp.MustCompile(`^metadata\.(labels|annotations)\['(.+)'\]$`)

@@ -128,6 +128,17 @@ func Judge(s Settings, sites []Site) []Finding {
 	return j.found
 }
 
+// JudgeNetwork is that part of Judge which is about whether pods of different clusters can reach one another.
+func JudgeNetwork(sites []Site) []Finding {
+	j := &judge{settings: Settings{Flat: true}}
+	j.overlap(sites)
+	for _, site := range sites {
+		j.site = site
+		j.network()
+	}
+	return j.found
+}
+
 // Worst returns the worst level among findings.
 func Worst(found []Finding) Level {
 	worst := OK

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -54,6 +55,16 @@ func (s inspector) Existing(ctx context.Context, namespace string) (Existing, er
 	err := together(tasks...)
 	out.Objects = slices.Concat(parts...)
 	return out, err
+}
+
+// NetworkPolicies returns those of a namespace, whoever made them; none if they may not be listed.
+func (s inspector) NetworkPolicies(ctx context.Context, namespace string) ([]map[string]any, error) {
+	kind := schema.GroupVersionResource{Group: "networking.k8s.io", Version: "v1", Resource: "networkpolicies"}
+	found, err := s.listAll(ctx, kind, namespace)
+	if _, forbidden := errors.AsType[*Forbidden](err); forbidden {
+		return nil, nil
+	}
+	return found, err
 }
 
 // listAll lists one kind in a namespace.

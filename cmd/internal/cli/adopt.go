@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type adoption struct {
 	takeFrom   []string
 	dir        string
 	options    adopt.Options
+	spreading
 	consent
 }
 
@@ -49,11 +51,17 @@ func adoptCommand(a *app) *cobra.Command {
 			"a topology and a kustomize base that describe the database as it runs now. Then it shows the plan that takes it\n" +
 			"over: which fields quorate will own, what differs and what is recorded. The plan runs once you approve it; no pod\n" +
 			"is restarted. Secrets are neither read nor copied, and existing files are never overwritten. After an interruption\n" +
-			"run the same command again: it continues where it stopped.",
+			"run the same command again: it continues where it stopped.\n" +
+			"\n" +
+			"With --into it also writes spread.yaml and the component spread/, which describe the database in more clusters;\n" +
+			"`quorate apply -f spread.yaml` leads there. Before it writes anything it checks that the pods of all these clusters\n" +
+			"have different addresses and reach one another, for which a small pod of --probe-image runs in each for a moment.",
 		Example: "  quorate adopt --cluster use1=prod-east@us-east1 --cluster usw1=prod-west@us-west1 --namespace bank --zone " +
 			"bank.db.example.com -o bank\n" +
 			"  quorate adopt --cluster use1=prod-east@us-east1 --zone bank.db.example.com --auto-approve  # in a script: without a " +
 			"question\n" +
+			"  quorate adopt --cluster usw1=usw1@us-west1 --into use1=use1@us-east1 --into euw1=euw1@europe-west1 --zone " +
+			"bank.db.example.com --probe-image registry.example.com/quorate:v1.0.0\n" +
 			"  quorate plan -f bank/topology.yaml  # afterwards: nothing to do",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.adopt(cmd.Context(), o) },
@@ -73,27 +81,16 @@ func adoptCommand(a *app) *cobra.Command {
 	flags.StringArrayVar(&o.takeFrom, "take-from", nil, "take over the fields of this field `manager` too, in addition to those of "+
 		"kubectl and Helm")
 	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "the `directory` for topology.yaml and base")
+	o.addFlags(cmd)
 	changeFlags(cmd, &o.consent)
 	dryRunShows(cmd, "write the files and show the plan, without asking")
 	return cmd
 }
 
 func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
-	clusters, err := o.places()
+	result, err := a.describe(ctx, o)
 	if err != nil {
-		return failure.Invalid(err)
-	}
-	if err := a.session.FindExisting(ctx, clusters); err != nil {
-		return err // from all clusters: those that did not answer
-	}
-	result, err := adopt.Files(clusters, o.options)
-	if err != nil {
-		return unadoptable(err)
-	}
-	if o.options.Unasked = a.session.Unasked(ctx, clusters, result.Files["topology.yaml"]); o.options.Unasked != "" {
-		if result, err = adopt.Files(clusters, o.options); err != nil {
-			return unadoptable(err)
-		}
+		return err
 	}
 	if err := writeNew(o.dir, result.Files); err != nil {
 		return failure.Invalid(err)
@@ -104,7 +101,42 @@ func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
 	for _, note := range result.Notes {
 		fmt.Fprintln(a.err, "note: "+regions.OneLine(note))
 	}
-	return a.takeOver(ctx, o, file)
+	if err := a.takeOver(ctx, o, file); err != nil || len(o.into) == 0 {
+		return err
+	}
+	a.sayTheWay(o)
+	return nil
+}
+
+// describe looks at the clusters, and returns the files to write.
+func (a adoptCmd) describe(ctx context.Context, o adoption) (adopt.Result, error) {
+	all, err := o.places()
+	sizes, wrong := o.sizes(all)
+	if err = multierror.Append(err, wrong...).ErrorOrNil(); err != nil {
+		return adopt.Result{}, failure.Invalid(err)
+	}
+	if err := a.session.FindExisting(ctx, all); err != nil {
+		return adopt.Result{}, err // from all clusters: those that did not answer
+	}
+	clusters := all[:len(o.clusters)]
+	result, err := adopt.Files(clusters, o.options)
+	if err != nil {
+		return result, unadoptable(err)
+	}
+	o.options.Unasked = a.session.Unasked(ctx, clusters, result.Files["topology.yaml"])
+	if len(o.into) > 0 {
+		if err := a.session.FindRoom(ctx, all); err != nil {
+			return result, err
+		}
+		o.options.Into, o.options.Replicas = all[len(clusters):], sizes
+	}
+	if result, err = adopt.Files(clusters, o.options); err != nil {
+		return result, unadoptable(err)
+	}
+	if len(o.into) > 0 {
+		err = a.probe(ctx, o, all, result)
+	}
+	return result, err
 }
 
 // takeOver shows the plan that takes the database over, and runs it once it is approved.
@@ -155,19 +187,21 @@ func unadoptable(err error) error {
 	return failure.Advise(failure.Unsafe(errors.New(text.String())), "fix these problems in the clusters, then run the same command again")
 }
 
-// places reads the clusters and namespaces, and reports all problems together.
+// places reads the clusters, those of --into last, and their namespaces, and reports all problems together.
 func (o adoption) places() ([]adopt.Cluster, error) {
 	var out []adopt.Cluster
 	var problems *multierror.Error
-	for _, text := range o.clusters {
-		name, rest, named := strings.Cut(text, "=")
-		i := strings.LastIndex(rest, "@") // a context may contain an @ too
-		if !named || name == "" || i < 1 || i == len(rest)-1 {
-			problems = multierror.Append(problems, fmt.Errorf("--cluster %q is not of the form NAME=CONTEXT@REGION, such as "+
-				"use1=prod-east@us-east1", text))
+	for n, text := range slices.Concat(o.clusters, o.into) {
+		flag := "--cluster"
+		if n >= len(o.clusters) {
+			flag = "--into"
+		}
+		c, err := clusterOf(text, out)
+		if err != nil {
+			problems = multierror.Append(problems, fmt.Errorf("%s %q %w", flag, text, err))
 			continue
 		}
-		out = append(out, adopt.Cluster{Name: name, Context: rest[:i], Region: rest[i+1:], Namespace: "default"})
+		out = append(out, c)
 	}
 	if len(o.clusters) == 0 {
 		problems = multierror.Append(problems, errors.New("--cluster is missing: name every cluster in which the database runs, as "+
@@ -181,7 +215,20 @@ func (o adoption) places() ([]adopt.Cluster, error) {
 	return out, problems.ErrorOrNil()
 }
 
-// place sets the namespaces; those for a single cluster take precedence.
+// clusterOf reads one cluster, which must not be among the others.
+func clusterOf(text string, others []adopt.Cluster) (adopt.Cluster, error) {
+	name, rest, named := strings.Cut(text, "=")
+	i := strings.LastIndex(rest, "@") // a context may contain an @ too
+	switch {
+	case !named || name == "" || i < 1 || i == len(rest)-1:
+		return adopt.Cluster{}, errors.New("is not of the form NAME=CONTEXT@REGION, such as use1=prod-east@us-east1")
+	case slices.ContainsFunc(others, func(c adopt.Cluster) bool { return c.Name == name }):
+		return adopt.Cluster{}, errors.New("has the name of another cluster")
+	}
+	return adopt.Cluster{Name: name, Context: rest[:i], Region: rest[i+1:]}, nil
+}
+
+// place sets the namespaces; those for a single cluster take precedence. A new cluster without any gets that of the first one.
 func (o adoption) place(clusters []adopt.Cluster) []error {
 	var errs []error
 	own := map[string]string{}
@@ -200,9 +247,11 @@ func (o adoption) place(clusters []adopt.Cluster) []error {
 		}
 	}
 	for i, c := range clusters {
-		if namespace := own[c.Name]; namespace != "" {
-			clusters[i].Namespace = namespace
+		usual := "default"
+		if i >= len(o.clusters) {
+			usual = cmp.Or(clusters[0].Namespace, usual)
 		}
+		clusters[i].Namespace = cmp.Or(own[c.Name], c.Namespace, usual)
 	}
 	return errs
 }

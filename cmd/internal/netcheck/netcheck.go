@@ -53,6 +53,8 @@ type Options struct {
 	Image    string
 	Replicas bool
 	Within   time.Duration // for the pods to run
+	// PathsOnly has pods of their own ask for no names: the name server need not run yet.
+	PathsOnly bool
 }
 
 // Check looks at the network from inside the clusters, and notes in each site what was found. Only an interrupt is an error.
@@ -151,7 +153,11 @@ func (p *prober) fromPods(ctx context.Context, o Options) (found map[string]*pre
 		if !runs {
 			return nil
 		}
-		return p.ask(ctx, cluster, p.job(cluster, name, o), state.Pod, p.questions(cluster, targets, p.outside(cluster)))
+		var names []preflight.Question
+		if !o.PathsOnly {
+			names = p.outside(cluster)
+		}
+		return p.ask(ctx, cluster, p.job(cluster, name, o), state.Pod, p.questions(cluster, targets, names))
 	}))
 	return found, nil
 }

@@ -20,23 +20,36 @@ import (
 // FindExisting reads which objects the clusters' namespaces contain, in all clusters at once. An error names every cluster
 // that gave no answer.
 func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) error {
+	return s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
+		there, err := opened.Existing(ctx, c.Namespace)
+		c.Objects, c.Pods, c.NodeZones, c.Domain = there.Objects, there.Pods, there.Zones, clusterDomain(ctx, opened)
+		return err
+	})
+}
+
+// openAll connects to clusters that no topology names yet.
+func (s *Session) openAll(clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
 	contexts := map[string]string{}
 	for _, c := range clusters {
 		contexts[c.Name] = c.Context
 	}
 	opened, err := kube.Open(s.Kubeconfig, contexts, kube.Options{Version: s.Version, Logger: s.Log})
 	if err != nil {
-		return failure.Invalid(err)
+		return nil, failure.Invalid(err)
+	}
+	return opened, nil
+}
+
+// askEach asks all of them at once, and reports their errors together.
+func (s *Session) askEach(clusters []adopt.Cluster, ask func(*adopt.Cluster, *kube.Cluster) error) error {
+	opened, err := s.openAll(clusters)
+	if err != nil {
+		return err
 	}
 	errs := make([]error, len(clusters))
 	var group sync.WaitGroup
 	for i := range clusters {
-		group.Go(func() {
-			var there kube.Existing
-			there, errs[i] = opened[clusters[i].Name].Existing(ctx, clusters[i].Namespace)
-			clusters[i].Objects, clusters[i].Pods, clusters[i].NodeZones = there.Objects, there.Pods, there.Zones
-			clusters[i].Domain = clusterDomain(ctx, opened[clusters[i].Name])
-		})
+		group.Go(func() { errs[i] = ask(&clusters[i], opened[clusters[i].Name]) })
 	}
 	group.Wait()
 	var all *multierror.Error
@@ -55,11 +68,12 @@ func clusterDomain(ctx context.Context, c *kube.Cluster) string {
 	return stub.ClusterDomain(config.Data["Corefile"])
 }
 
-// Unasked says why the profile's commands cannot be used in a running database with certificates, for which this topology
-// was just written: its container may lack a certificate for them. It is empty if they work, or need none.
+// Unasked says why the profile's commands cannot be used in a running database, for which this topology was just written: its
+// container may lack a certificate for them, or the client. It is empty if they work, or if the database's own program is the client
+// and needs no certificate.
 func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topology []byte) string {
 	t, problems := regions.Parse(topology, "topology.yaml")
-	if len(problems.Errors()) > 0 || t.Spec.TLS.Mode != regions.TLSSecret {
+	if len(problems.Errors()) > 0 || t.Spec.TLS.Mode != regions.TLSSecret && !t.ListsMembers() {
 		return ""
 	}
 	profile, err := kustomize.ProfileOf(t)
@@ -67,8 +81,7 @@ func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topolog
 		return ""
 	}
 	id := regions.ReplicaID{Cluster: clusters[0].Name, Pool: t.Pools(t.OrderedClusters()[0])[0].Name}
-	opened, err := kube.Open(s.Kubeconfig, map[string]string{id.Cluster: clusters[0].Context},
-		kube.Options{Version: s.Version, Logger: s.Log})
+	opened, err := s.openAll(clusters[:1])
 	if err != nil {
 		return ""
 	}
@@ -78,11 +91,14 @@ func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topolog
 		Namespace: clusters[0].Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
 		Argv: profile.Hooks.ClusterID.Command(planner.Host(t, id), profile.SeedPort),
 	})
-	switch said := strings.TrimSpace(result.Stderr + result.Stdout); {
+	said := strings.TrimSpace(result.Stderr + result.Stdout)
+	last := said[strings.LastIndexByte(said, '\n')+1:]
+	switch {
 	case err != nil:
 		return "no command could be run in " + id.String() + " (" + err.Error() + ")"
+	case result.ExitCode != 0 && !t.Secure():
+		return "a command in " + id.String() + " failed (" + last + ")"
 	case result.ExitCode != 0:
-		last := said[strings.LastIndexByte(said, '\n')+1:]
 		return "a command with the certificates in " + t.CertificatesDirectory() + " of " + id.String() + " was refused (" + last + ")"
 	}
 	return ""

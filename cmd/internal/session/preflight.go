@@ -38,8 +38,8 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 	}
 	found := preflight.Judge(w.PreflightSettings(), sites)
 	if preflight.Worst(found) == preflight.Failed {
-		return failure.Advise(failure.Unsafe(errors.New(failures(found))), "fix what failed, then run the same command again; if the "+
-			"clusters add nodes by themselves when needed, pass --skip-preflight")
+		return failure.Advise(failure.Unsafe(errors.New(failures("the clusters cannot run the deployment (nothing was changed)", found))),
+			"fix what failed, then run the same command again; if the clusters add nodes by themselves when needed, pass --skip-preflight")
 	}
 	in := func(level preflight.Level) (n int) {
 		for _, f := range found {
@@ -55,9 +55,9 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 }
 
 // failures lists what failed, with what to do.
-func failures(found []preflight.Finding) string {
+func failures(why string, found []preflight.Finding) string {
 	var text strings.Builder
-	text.WriteString("refused: the clusters cannot run the deployment (nothing was changed):")
+	text.WriteString("refused: " + why + ":")
 	for _, f := range found {
 		if f.Level == preflight.Failed {
 			fmt.Fprintf(&text, "\n  %s, %s: %s\n    %s", cmp.Or(f.Cluster, "all clusters"), f.Check, regions.OneLine(f.Message),

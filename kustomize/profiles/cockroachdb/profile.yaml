@@ -60,6 +60,7 @@ running:
   spread:
     without: [--advertise-host, --advertise-addr, --advertise-sql-addr, --locality-advertise-addr, --join, --locality]
     with: [--advertise-addr=$(QUORATE_HOST), --join=$(QUORATE_JOIN), --locality=$(QUORATE_LOCALITY)]
+    place: --locality
 
 # Every second release from v24.2 on is an Innovation release, which may be left out; all others are Regular ones, which may not
 # (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "Compatible versions", and "CockroachDB Releases"). These are the

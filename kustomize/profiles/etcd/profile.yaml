@@ -128,11 +128,18 @@ running:
   # Every flag has a variable (server/etcdmain/help.go).
   advertised: [--initial-advertise-peer-urls]
   advertisedIn: [ETCD_INITIAL_ADVERTISE_PEER_URLS]
+  variablePrefix: ETCD_
+  urls: {--initial-advertise-peer-urls: peer, --advertise-client-urls: client, --listen-peer-urls: peer, --listen-client-urls: client}
+  # With it, flags and variables are ignored (server/etcdmain/config.go).
+  configFile: --config-file
+  changesMembers: '\bmember\s+(add|remove|update)\b'
   # own/spread.yaml sets all of it by variables, and etcd exits if a flag is there too (pkg/flags/flag.go, verifyEnv).
   spread:
     without: [--name, --initial-advertise-peer-urls, --advertise-client-urls, --listen-peer-urls, --listen-client-urls, --initial-cluster, --initial-cluster-state, --discovery, --discovery-srv]
     # ETCDCTL_ENDPOINTS has the former name, and without it etcdctl asks its own member.
     variables: [ETCDCTL_ENDPOINTS, ETCD_NAME, ETCD_INITIAL_ADVERTISE_PEER_URLS, ETCD_ADVERTISE_CLIENT_URLS, ETCD_LISTEN_PEER_URLS, ETCD_LISTEN_CLIENT_URLS, ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_DISCOVERY, ETCD_DISCOVERY_SRV]
+    # Without it the data is in a directory that is named as the member (server/etcdmain/etcd.go).
+    needs: [--data-dir]
     # As in base/statefulset.yaml.
     unlessSet: [--heartbeat-interval=250, --election-timeout=2500]
 

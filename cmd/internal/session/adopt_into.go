@@ -1,0 +1,90 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/cmd/internal/netcheck"
+	"quorate.dev/quorate/kustomize/adopt"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/preflight"
+	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube"
+)
+
+// FindRoom reads what the clusters offer to a database that is to spread over them, and refuses those whose pods have the same addresses.
+func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error {
+	err := s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
+		if c.Offers, err = opened.ReadResources(ctx, c.Namespace, time.Now); err == nil {
+			c.Policies, err = opened.NetworkPolicies(ctx, c.Namespace)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	sites := make([]preflight.Site, len(clusters))
+	for i, c := range clusters {
+		sites[i] = preflight.Site{Cluster: c.Name, Ground: c.Offers}
+		if slices.Contains(c.Offers.NotLooked, "nodes") {
+			fmt.Fprintf(s.Narration, "warning: you may not list the nodes of %s, so its range of pod addresses is not compared\n", c.Name)
+		}
+	}
+	return s.judgeNetwork(sites, "pod-addresses")
+}
+
+// ProbeBetween starts a pod in every cluster of a topology that is not written yet, lets each connect to the others at the database's
+// ports, and removes them again.
+func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
+	t, problems := regions.Parse(topology, adopt.SpreadFile)
+	if errs := problems.Errors(); len(errs) > 0 {
+		return errs
+	}
+	opened, err := s.openAll(clusters)
+	if err != nil {
+		return err
+	}
+	pool := t.Pools(t.OrderedClusters()[0])[0].Name
+	database := slices.DeleteFunc(slices.Clone(clusters[0].Objects), func(o map[string]any) bool {
+		metadata, _ := o["metadata"].(map[string]any)
+		return metadata["name"] != pool
+	})
+	network := netcheck.Network{
+		Topology: t, Clusters: opened, Desired: map[string][]map[string]any{}, Now: time.Now, Random: s.Random, Narration: s.Narration,
+	}
+	observed, sites := make([]planner.Observation, len(clusters)), make([]preflight.Site, len(clusters))
+	for i, c := range clusters {
+		network.Desired[c.Name], observed[i].Cluster, sites[i].Cluster = database, c.Name, c.Name
+		observed[i].State.NamespaceExists = len(c.Objects) > 0 // every namespace has a ServiceAccount
+	}
+	o.PathsOnly = true
+	if err := network.Check(ctx, o, observed, sites); err != nil {
+		return err
+	}
+	return s.judgeNetwork(sites, "network")
+}
+
+// judgeNetwork refuses what failed, and tells the other findings of one check.
+func (s *Session) judgeNetwork(sites []preflight.Site, check string) error {
+	found := preflight.JudgeNetwork(sites)
+	if preflight.Worst(found) == preflight.Failed {
+		return failure.Advise(failure.Unsafe(errors.New(failures("the pods of these clusters must reach one another by their addresses "+
+			"(nothing was written or changed)", found))), "fix what failed, then run the same command again")
+	}
+	for _, f := range found {
+		switch {
+		case f.Check != check:
+		case f.Level == preflight.Warning:
+			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.OneLine(f.Message), regions.OneLine(f.Hint))
+		case f.Cluster != "":
+			fmt.Fprintf(s.Narration, "network: %s %s\n", f.Cluster, regions.OneLine(f.Message))
+		default:
+			fmt.Fprintf(s.Narration, "network: %s\n", regions.OneLine(f.Message))
+		}
+	}
+	return nil
+}

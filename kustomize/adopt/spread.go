@@ -1,0 +1,219 @@
+package adopt
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-multierror"
+
+	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
+)
+
+const (
+	// SpreadFile is the topology that describes the database in more clusters.
+	SpreadFile = "spread.yaml"
+	// componentDir is the component that it names.
+	componentDir = "spread"
+)
+
+// way is the way of a database with one StatefulSet into more clusters.
+type way struct {
+	db       database
+	set      string
+	clusters []collected // where it runs, and then where it is to go
+	old      int         // how many of them it runs in
+	problems *multierror.Error
+	notes    []string
+}
+
+func (w *way) refuse(cluster, format string, args ...any) {
+	w.problems = multierror.Append(w.problems, fmt.Errorf("%s: %s", cluster, regions.OneLine(fmt.Sprintf(format, args...))))
+}
+
+func (w *way) note(format string, args ...any) {
+	if note := fmt.Sprintf(format, args...); !slices.Contains(w.notes, note) {
+		w.notes = append(w.notes, note)
+	}
+}
+
+// spread adds the files and notes for Options.Into.
+func spread(out Result, old []collected, sets []string, db database, o Options) (Result, error) {
+	if db.profile == "generic" {
+		return Result{}, &Unfit{multierror.Append(nil, errors.New(regions.OneLine(db.unknown)+"; with profile generic quorate cannot tell "+
+			"whether a replica has joined, so leave out --into, or change that first"))}
+	}
+	db.spreads = true
+	w := &way{db: db, set: sets[0], clusters: slices.Clone(old), old: len(old)}
+	for _, c := range o.Into {
+		c.Domain = cmp.Or(c.Domain, regions.ClusterDomain)
+		w.clusters = append(w.clusters, collected{Cluster: c})
+	}
+	w.deal(o.Replicas)
+	change := w.change()
+	if w.problems != nil {
+		return Result{}, &Unfit{w.problems}
+	}
+	topology, failure, err := writeTopology(w.clusters, sets, db, o)
+	if err != nil {
+		return Result{}, err
+	}
+	if failure != regions.FailureRegion {
+		w.note("the layout of %s does not survive the loss of a region: that takes three regions, none of which has half of the "+
+			"replicas (--into, --replicas)", SpreadFile)
+	}
+	files, err := w.component(change)
+	maps.Copy(out.Files, files)
+	out.Files[SpreadFile], out.Notes = topology, append(out.Notes, w.notes...)
+	return out, err
+}
+
+// deal sets how many replicas each cluster is to have, where that is not given. Data in ranges gets as many in each new cluster as the
+// largest has now. One group keeps its size, unless it takes more for each cluster to have one and for no region to have half of them.
+func (w *way) deal(given map[string]int) {
+	now, largest := 0, 0
+	for _, c := range w.clusters[:w.old] {
+		now, largest = now+c.sizes[w.set], max(largest, c.sizes[w.set])
+	}
+	group := regions.Model(w.db.facts().Model) == regions.ModelQuorumGroup
+	var free []int
+	for i, c := range w.clusters {
+		n := cmp.Or(c.sizes[w.set], largest)
+		if group {
+			n = 1
+		}
+		if w.clusters[i].sizes = map[string]int{w.set: cmp.Or(given[c.Name], n)}; given[c.Name] == 0 {
+			free = append(free, i)
+		}
+	}
+	for group && len(free) > 0 {
+		in, all := map[string]int{}, 0
+		for _, c := range w.clusters {
+			in[c.Region], all = in[c.Region]+c.sizes[w.set], all+c.sizes[w.set]
+		}
+		next := w.clusters[slices.MinFunc(free, func(a, b int) int {
+			x, y := w.clusters[a], w.clusters[b]
+			return cmp.Or(in[x.Region]-in[y.Region], x.sizes[w.set]-y.sizes[w.set])
+		})]
+		most := slices.Max(slices.Collect(maps.Values(in)))
+		if all >= now && (len(in) < 3 || 2*most < all || in[next.Region] == most) {
+			return
+		}
+		next.sizes[w.set]++
+	}
+}
+
+// change returns how the database's container has to change, which must be the same in all clusters.
+func (w *way) change() startup.Change {
+	var first startup.Change
+	for i, c := range w.clusters[:w.old] {
+		set := c.sets[0]
+		pods, _ := startup.Of(fields(set, "spec", "template"), text(set, "spec", "serviceName"), c.Namespace, c.Domain) // it was recognised
+		start, _ := pods.Start()
+		change := pods.Spread(start, imported(c, w.container(c)))
+		for _, problem := range change.Problems {
+			w.refuse(c.Name, "container %s %s", change.Container, problem)
+		}
+		for _, doubt := range change.Doubts {
+			w.note("container %s: %s", change.Container, doubt)
+		}
+		w.checkPlace(c, start)
+		change.Problems, change.Doubts = nil, nil
+		if i == 0 {
+			first = change
+		} else if !reflect.DeepEqual(first, change) {
+			w.refuse(c.Name, "the database's command differs from that in %s in more than names, seeds and place, and one component has to "+
+				"suit all: move what differs into variables", w.clusters[0].Name)
+		}
+	}
+	return first
+}
+
+// container returns the database's container in a cluster where it runs.
+func (w *way) container(c collected) map[string]any {
+	main, _ := mainContainer(c, c.sets[0])
+	return main
+}
+
+// imported returns the names of the variables that a container has from whole ConfigMaps.
+func imported(c collected, container map[string]any) []string {
+	var out []string
+	for _, from := range items(container, "envFrom") {
+		for key := range fields(named(c.Objects, "ConfigMap", text(from, "configMapRef", "name")), "data") {
+			out = append(out, text(from, "prefix")+key)
+		}
+	}
+	return out
+}
+
+// checkPlace looks at the tiers of the replicas' place, which become the cluster's region alone.
+func (w *way) checkPlace(c collected, s startup.Start) {
+	flag := s.Known.Running.Spread.Place
+	place, has := s.Setting(flag)
+	if flag == "" || !has {
+		return
+	}
+	for tier := range strings.SplitSeq(place, ",") {
+		switch key, value, _ := strings.Cut(tier, "="); {
+		case key == "region" && value == c.Region:
+		case key == "region" && !strings.ContainsAny(value, "$`"):
+			w.refuse(c.Name, "the replicas say %s, and the database's rules may name that: call the region so, with --cluster %s=%s@%s", tier,
+				c.Name, c.Context, value)
+		default:
+			w.note("%s: %s becomes region=%s, without %s: first take that out of the database's rules that name it; for a tier of zones, "+
+				"write locality: {zone: podLabel} in %s", c.Name, flag, c.Region, tier, SpreadFile)
+		}
+	}
+}
+
+// component writes the kustomize component that makes the change.
+func (w *way) component(change startup.Change) (map[string][]byte, error) {
+	container := map[string]any{"name": change.Container}
+	for key, words := range map[string][]string{"command": change.Command, "args": change.Args} {
+		if words != nil {
+			container[key] = words
+		}
+	}
+	var env []map[string]any
+	for _, name := range change.Removed {
+		env = append(env, map[string]any{"name": name, "$patch": "delete"})
+	}
+	for _, e := range change.Added {
+		env = append(env, map[string]any{"name": e.Name, "value": e.Value})
+	}
+	if len(env) > 0 {
+		container["env"] = env
+	}
+	out := writer{files: map[string][]byte{}}
+	out.yaml(componentDir+"/statefulset.yaml", w.explain(change), map[string]any{
+		"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"name": w.set},
+		"spec": map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{container}}}},
+	})
+	out.yaml(componentDir+"/kustomization.yaml", "# What "+SpreadFile+" changes in the base, in every cluster.\n", map[string]any{
+		"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component", "patches": []any{map[string]any{"path": "statefulset.yaml"}},
+	})
+	return out.files, out.err
+}
+
+// explain returns the comment of the patch.
+func (w *way) explain(change startup.Change) string {
+	text := "# With spread, the overlay of each cluster sets variables with a replica's name in the zone, and with where it finds the others.\n"
+	if change.Command != nil || change.Args != nil {
+		text += "# command, args: as in the base, without the flags that said this for one cluster. From now on, change flags here.\n"
+	}
+	if len(w.db.facts().Running.Spread.With) > 0 {
+		text += "# $(QUORATE_…): these variables, which Kubernetes fills in.\n"
+	}
+	if len(change.Removed) > 0 {
+		text += "# $patch: delete: variables of the base that said this for one cluster.\n"
+	}
+	if len(change.Added) > 0 {
+		text += "# Variables with a value: settings that suit the round trips between regions.\n"
+	}
+	return text
+}

@@ -1,0 +1,88 @@
+package startup
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// edit replaces the bytes of a script from one offset to another.
+type edit struct {
+	from, to uint
+	text     string
+}
+
+// script changes every call that starts the database, and leaves all other bytes as they are.
+func (c *Change) script(s Start, script string, known variables, with []string) string {
+	// The kubelet makes $ of $$, which a shell would read in another way. What stands for it here keeps the offsets.
+	parsed, err := syntax.NewParser().Parse(strings.NewReader(strings.ReplaceAll(script, "$$", "_$")), "")
+	if err != nil {
+		c.problem("has a script that quorate cannot read (%v): start the database by a simpler one", err)
+		return script
+	}
+	var edits []edit
+	syntax.Walk(parsed, func(node syntax.Node) bool {
+		switch n := node.(type) {
+		case *syntax.Assign:
+			if n.Name != nil && slices.Contains(s.Known.Running.Spread.Variables, n.Name.Value) && !n.Naked {
+				c.problem("sets %s in its script, over what quorate sets: give it as a flag, or under env", n.Name.Value)
+			}
+		case *syntax.CallExpr:
+			if words := s.written(script, n, known); starts(s.Known, words) {
+				edits = append(edits, c.call(s, script, n, words, with)...)
+				return len(n.Assigns) > 0
+			}
+		}
+		return true
+	})
+	for _, e := range slices.Backward(edits) {
+		script = script[:e.from] + e.text + script[e.to:]
+	}
+	return script
+}
+
+// written returns one text for each word of a call: what a shell makes of it, if that is one word or begins with a flag that is written there.
+func (s Start) written(script string, call *syntax.CallExpr, known variables) Command {
+	out := make(Command, len(call.Args))
+	for i, word := range call.Args {
+		out[i] = script[word.Pos().Offset():word.End().Offset()]
+		fields := s.variables.words(word)
+		if len(fields) == 1 || len(fields) > 1 && strings.HasPrefix(strings.TrimLeft(out[i], `"'`), "-") {
+			out[i] = known.expand(fields[0])
+		}
+	}
+	return out
+}
+
+// call returns the edits of one call, in the order of the script. New arguments go where its last word ends.
+func (c *Change) call(s Start, script string, call *syntax.CallExpr, words Command, with []string) []edit {
+	var edits []edit
+	gone, gap := dropped(s, words), " "
+	for i := 1; i < len(words); i++ {
+		from, word := call.Args[i-1].End().Offset(), call.Args[i]
+		between := script[from:word.Pos().Offset()]
+		switch {
+		case strings.Trim(between, " \t\n\\") != "": // a redirection
+			from = word.Pos().Offset()
+		case strings.HasPrefix(words[i], "-"):
+			gap = between
+		}
+		switch {
+		case gone[i]:
+			edits = append(edits, edit{from, word.End().Offset(), ""})
+		case unknownWords.MatchString(words[i]) && (!strings.HasPrefix(words[i-1], "-") || strings.Contains(words[i-1], "=")):
+			c.Doubts = append(c.Doubts, fmt.Sprintf("only a running pod knows what %s is in its script: it must have none of %s", words[i],
+				strings.Join(s.Known.Running.Spread.Without, ", ")))
+		}
+	}
+	if end := call.Args[len(words)-1].End().Offset(); len(with) > 0 {
+		edits = append(edits, edit{end, end, gap + strings.Join(with, gap)})
+	}
+	return edits
+}
+
+// unknownWords matches a word that begins with a variable or a command whose value is not known.
+var unknownWords = regexp.MustCompile(`^"?\$`)

@@ -1,0 +1,162 @@
+package startup
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// Change is how the database's container has to change to follow spec.spread.
+type Change struct {
+	Container     string
+	Command, Args []string // whole; nil if they stay
+	// Removed are the names of variables that it must not have, and Added are new ones.
+	Removed []string
+	Added   []corev1.EnvVar
+	// Problems say why that is not enough, each with what to do first. Doubts are what only a running pod could tell.
+	Problems, Doubts []string
+}
+
+// Spread returns that change for the container of a start. imported are the names of the variables that it has from ConfigMaps by envFrom.
+func (p Pods) Spread(s Start, imported []string) Change {
+	was := p.Spec.Containers[slices.IndexFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Name == s.Container })]
+	how, known := s.Known.Running.Spread, p.variablesOf(was)
+	c := Change{Container: s.Container}
+	with := slices.Concat(how.With, c.suit(s, imported))
+	line := slices.Concat(was.Command, was.Args)
+	is := *was.DeepCopy()
+	if at := scriptAt(known.line(was)); at >= 0 {
+		line[at] = c.script(s, line[at], known, with)
+		is.Command, is.Args = line[:len(was.Command)], line[len(was.Command):]
+	} else {
+		is.Command, is.Args = argv(s, was, known, with)
+	}
+	if !slices.Equal(was.Command, is.Command) {
+		c.Command = is.Command
+	}
+	if !slices.Equal(was.Args, is.Args) {
+		c.Args = append([]string{}, is.Args...)
+	}
+	is.Env = slices.DeleteFunc(is.Env, func(e corev1.EnvVar) bool {
+		gone := slices.Contains(how.Variables, e.Name)
+		if gone {
+			c.Removed = append(c.Removed, e.Name)
+		}
+		return gone
+	})
+	c.check(p, s, is, imported)
+	return c
+}
+
+func (c *Change) problem(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(c.Problems, text) {
+		c.Problems = append(c.Problems, text)
+	}
+}
+
+// suit adds the settings for a wide network, as variables where the database has them, and otherwise returns them.
+func (c *Change) suit(s Start, imported []string) []string {
+	all := s.Known.Running.Spread.UnlessSet
+	var added []corev1.EnvVar
+	for _, argument := range all {
+		flag, value, _ := strings.Cut(argument, "=")
+		if _, set := s.Setting(flag); set || slices.Contains(imported, s.variableFor(flag)) {
+			c.Doubts = append(c.Doubts, fmt.Sprintf("it keeps its own %s; between regions quorate would use %s", flag, strings.Join(all, " ")))
+			return nil
+		}
+		added = append(added, corev1.EnvVar{Name: s.variableFor(flag), Value: value})
+	}
+	if s.Known.Running.VariablePrefix == "" {
+		return all
+	}
+	c.Added = added
+	return nil
+}
+
+// dropped returns which words of a call go: the flags that the database must not have, and their values.
+func dropped(s Start, words Command) []bool {
+	out := make([]bool, len(words))
+	for i, word := range spelled(s.Known, words) {
+		flag, _, joined := strings.Cut(word, "=")
+		if out[i] || !slices.Contains(s.Known.Running.Spread.Without, flag) {
+			continue
+		}
+		out[i] = true
+		if !joined && i+1 < len(words) {
+			out[i+1] = true
+		}
+	}
+	return out
+}
+
+// argv changes a command that no shell reads.
+func argv(s Start, was corev1.Container, known variables, with []string) (command, args []string) {
+	gone := dropped(s, known.line(was))
+	for i, word := range slices.Concat(was.Command, was.Args) {
+		switch {
+		case gone[i]:
+		case i < len(was.Command):
+			command = append(command, word)
+		default:
+			args = append(args, word)
+		}
+	}
+	if len(was.Args) == 0 && len(command) > 0 {
+		return append(command, with...), nil
+	}
+	return command, append(args, with...)
+}
+
+// check reads the changed container as a plan will, and looks for what would still depend on the former names.
+func (c *Change) check(p Pods, s Start, is corev1.Container, imported []string) {
+	how, known := s.Known.Running.Spread, p.variablesOf(is)
+	for _, argument := range how.With { // the overlay sets these
+		known[strings.Trim(reference.FindString(argument), "$()")] = "set"
+	}
+	if after, found := startOf(is, known); found && len(c.Problems) == 0 && len(after.Unspread()) > 0 {
+		c.problem("gets %s from a variable: write that into the command itself", strings.Join(after.Unspread(), ", "))
+	}
+	for _, flag := range how.Needs {
+		if _, set := s.Setting(flag); !set && !slices.Contains(imported, s.variableFor(flag)) {
+			c.problem("has no %s, whose default changes with the replica's name: set it to what it is now", flag)
+		}
+	}
+	for _, name := range how.Variables {
+		if slices.Contains(imported, name) {
+			c.problem("gets %s by envFrom, where no patch can take it away: write it under env", name)
+		}
+	}
+	rest := slices.Concat(is.Command, is.Args)
+	for _, e := range is.Env {
+		rest = append(rest, e.Value)
+	}
+	for _, name := range c.Removed {
+		if slices.ContainsFunc(rest, regexp.MustCompile(`\$[({]?`+name+`\b`).MatchString) {
+			c.problem("uses the variable %s, which changes, for something else too: give that a variable of its own", name)
+		}
+	}
+	c.waits(p, is)
+}
+
+// waits finds commands that look for other replicas under their former names. A new cluster has fewer of them, or none yet.
+func (c *Change) waits(p Pods, is corev1.Container) {
+	for _, container := range append(slices.Clone(p.Spec.InitContainers), is) {
+		commands, _ := commandsOf(container, p.variablesOf(container))
+		for _, command := range commands {
+			if len(command) == 0 || !looksUp.MatchString(path.Base(command[0])) {
+				continue
+			}
+			if slices.ContainsFunc(command, func(w string) bool { return strings.Contains(w, "."+p.Service) && !strings.Contains(w, "{pod}") }) {
+				c.problem("looks for other replicas of its own cluster (%s in container %s), and would wait for ever in one that has fewer: "+
+					"take that out", command[0], container.Name)
+			}
+		}
+	}
+}
+
+// looksUp matches the programs with which scripts wait for a host.
+var looksUp = regexp.MustCompile(`^(curl|dig|getent|host|nc|nslookup|ping|wget)$`)
