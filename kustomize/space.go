@@ -3,6 +3,7 @@ package kustomize
 import (
 	"fmt"
 	"regexp"
+	"slices"
 )
 
 // Space says how to ask a database how large the data of each member is, if it stops taking writes at a limit of its own.
@@ -46,12 +47,10 @@ func (s Space) check(place string, port int) []error {
 		errs = append(errs, fmt.Errorf("%s.alarm: %w", place, err))
 	}
 	w := s.WayOut
-	for _, field := range []string{
+	if slices.Contains([]string{
 		s.Address, s.Size, s.InUse, s.Quota, s.Errors, s.Alarm, s.Revision, w.Alarm, w.Field, w.Delete, w.Compact, w.Defragment, w.Disarm,
-	} {
-		if field == "" {
-			return append(errs, fmt.Errorf("%s: address, size, inUse, quota, errors, alarm, revision and all of wayOut are needed", place))
-		}
+	}, "") {
+		return append(errs, fmt.Errorf("%s: address, size, inUse, quota, errors, alarm, revision and all of wayOut are needed", place))
 	}
 	return errs
 }

@@ -192,9 +192,7 @@ func (s *Saved) movedChange(now ObjectChange) []Moved {
 		return []Moved{{code, now.Cluster, now.Object.String() + " " + fmt.Sprintf(format, args...)}}
 	}
 	switch {
-	case now.Action == ActionCreate && was != nil && was.Action == ActionCreate:
-		return nil
-	case now.Action == ActionCreate && now.Object.Is("StatefulSet") && s.remakes(now.Cluster, now.Object.Name):
+	case now.Action == ActionCreate && s.creates(now):
 		return nil
 	case now.Action == ActionCreate:
 		return moved("object", "is gone")

@@ -11,6 +11,12 @@ func (b PoolBasis) remade(now *pool) PoolBasis {
 	return b
 }
 
+// creates reports whether the saved plan makes an object, for the first time or anew.
+func (s *Saved) creates(now ObjectChange) bool {
+	was := s.change(now.Cluster, now.Object)
+	return was != nil && was.Action == ActionCreate || now.Object.Is("StatefulSet") && s.remakes(now.Cluster, now.Object.Name)
+}
+
 // movedVolumes names the volumes that would grow now in a cluster where the saved plan changes none: that cannot be taken back.
 func (s *Saved) movedVolumes(fresh *Plan) []Moved {
 	var out []Moved

@@ -70,7 +70,7 @@ func (s *Status) left(f condition.Facts, last regions.KnownRun) *condition.Run {
 		}
 	}
 	unfinished := !f.HasData && !f.Nothing && len(f.Silent) == 0
-	if how == "" && !unfinished || !unfinished && !s.halfDone(f, last.ID) && !(shelf{s}).leftBy(last.ID) {
+	if !unfinished && (how == "" || !s.halfDone(f, last.ID) && !(shelf{s}).leftBy(last.ID)) {
 		return nil
 	}
 	out := s.run(f, last)
