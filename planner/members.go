@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -17,33 +16,57 @@ func ReadMembers(
 	t *regions.Topology, how kustomize.MemberTable, stdout string, states ...regions.ClusterState,
 ) (regions.DatabaseMembers, error) {
 	members, err := answers.ReadMembers(how, stdout)
-	clusters, now := regions.ClusterNames(t), map[regions.ReplicaID]string{}
-	for _, state := range states {
-		if t.Spec.Base != "" {
-			maps.Copy(now, HostsNow(t, state))
-		}
-	}
+	clusters, ever := regions.ClusterNames(t), hostsEver(t, states)
 	for i, m := range members {
-		members[i].Replica = replicaCalled(t, clusters, now, m.Host)
+		found := ever[m.Host]
+		if len(found) == 0 {
+			found = replicasCalled(t, clusters, m.Host)
+		}
+		if len(found) == 1 { // replicas of several clusters may share a name
+			members[i].Replica = found[0]
+		}
 	}
 	return members, err
 }
 
-// replicaCalled returns the replica that has a name, whether the topology declares it or not; zero if none has. A member is given its
-// address before it restarts, so it may have the name in the zone under which it does not run yet, or any more.
-func replicaCalled(t *regions.Topology, clusters []string, now map[regions.ReplicaID]string, host string) regions.ReplicaID {
+// replicasCalled returns the replicas to which the topology gives a name, whether it declares them or not. A member is given its address
+// before it restarts, so it may have the name in the zone under which it does not run yet, or any more.
+func replicasCalled(t *regions.Topology, clusters []string, host string) []regions.ReplicaID {
 	pod, _, _ := strings.Cut(host, ".")
 	var found []regions.ReplicaID
 	for _, cluster := range clusters {
 		id, err := regions.ParseReplicaID(cluster + "/" + pod)
-		if err == nil && id.Possible() && (Host(t, id) == host || now[id] == host || dns.ReplicaName(t, id) == host+".") {
+		if err == nil && id.Possible() && (Host(t, id) == host || dns.ReplicaName(t, id) == host+".") {
 			found = append(found, id)
 		}
 	}
-	if len(found) != 1 {
-		return regions.ReplicaID{} // replicas of several clusters may share a name
+	return found
+}
+
+// hostsEver returns the replicas of the user's own manifests by each name that a revision of their StatefulSet gives them. One that was
+// down as it got a new name is still looked for under the former one.
+func hostsEver(t *regions.Topology, states []regions.ClusterState) map[string][]regions.ReplicaID {
+	if t.Spec.Base == "" {
+		return nil
 	}
-	return found[0]
+	out := map[string][]regions.ReplicaID{}
+	note := func(a advertised) {
+		if len(a.addresses) == 1 && !slices.Contains(out[a.addresses[0].Host], a.id) {
+			out[a.addresses[0].Host] = append(out[a.addresses[0].Host], a.id)
+		}
+	}
+	for _, state := range states {
+		c, _ := t.ClusterByName(state.Cluster)
+		for _, set := range state.StatefulSets {
+			for _, revision := range set.Revisions {
+				of := advertisedBy(t, c, revision.Template, set.Service)
+				for ordinal := range set.Replicas {
+					note(of(regions.ReplicaID{Cluster: state.Cluster, Pool: set.Name, Ordinal: ordinal}))
+				}
+			}
+		}
+	}
+	return out
 }
 
 // WithMembers returns the observations with what the database says of its members: the list that most of the answers give, one
