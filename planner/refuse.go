@@ -19,8 +19,8 @@ func refuseUnsafe(pic *picture, d *draft) {
 		return
 	}
 	for _, check := range []operation{
-		refuseSilence, refuseUnknownClusters, refuseChangedMembers, refuseNoNameServer, refuseWrongClusters, refuseForgotten,
-		refuseTakenBack, refuseOtherFounders,
+		refuseSilence, refuseUnknownClusters, refuseFormerNames, refuseChangedMembers, refuseNoNameServer, refuseWrongClusters,
+		refuseForgotten, refuseTakenBack, refuseOtherFounders,
 	} {
 		check(pic, d)
 	}

@@ -21,7 +21,7 @@ func scaleOut(pic *picture, d *draft) {
 		}
 		for _, r := range missing(pic, s, pic.begun, func(p *pool) int { return p.want }) {
 			step := start(d, r, "add", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
-			if leaveAfter {
+			if leaveAfter || pic.spreading {
 				d.regroup(pic, []regions.ReplicaID{r.id()}, nil)
 			}
 			checkHealth(pic, d, step)

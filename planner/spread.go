@@ -109,7 +109,17 @@ func unspread(pic *picture, p *pool) string {
 }
 
 // proveNames has the replicas that run reach one another under their new names before any of them depends on that.
-func proveNames(pic *picture, d *draft) {
+func proveNames(pic *picture, d *draft) { reach(pic, d, "reach") }
+
+// proveNamesEarly has those that serve do so before a repair gives another one its new name. Without a quorum they could not answer.
+func proveNamesEarly(pic *picture, d *draft) {
+	if regions.Spreads(pic.Topology) && outdatedReplicas(pic).updatedByRepair() > 0 && d.serves() {
+		reach(pic, d, "before/reach")
+	}
+}
+
+// reach adds that step for the replicas that serve at this point of the plan.
+func reach(pic *picture, d *draft, id string) {
 	if len(toRename(pic)) == 0 || pic.Profile.Hooks.Who == nil {
 		return
 	}
@@ -117,12 +127,16 @@ func proveNames(pic *picture, d *draft) {
 	for _, p := range pic.pools() {
 		running = append(running, p.firstReplicas(p.replicas())...)
 	}
+	running = slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return d.members.Down[id] })
+	if len(running) == 0 {
+		return
+	}
 	why := "asked from inside, before anybody uses them"
 	if pic.Topology.Secure() {
 		why += "; their certificates have to hold for these names too"
 	}
 	d.link(Step{
-		ID: "reach", Kind: KindReach, Summary: "the replicas reach one another under their names in " + pic.Topology.Spec.DNS.Zone,
+		ID: id, Kind: KindReach, Summary: "the replicas reach one another under their names in " + pic.Topology.Spec.DNS.Zone,
 		Why: why, Payload: Payload{Targets: running},
 	})
 }

@@ -1,0 +1,70 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/regions"
+)
+
+// refuseHalfRenamed refuses a way on which some replica would keep its former name, since its update is put off: those that join could
+// not reach it.
+func refuseHalfRenamed(pic *picture, d *draft) {
+	left := slices.DeleteFunc(toRename(pic), func(id regions.ReplicaID) bool {
+		return slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return slices.Contains(s.Disrupts, id) })
+	})
+	switch {
+	case len(left) == 0 || !grows(pic) || len(d.plan.Refusals) > 0:
+	case pic.incomplete():
+		d.refuseAway(pic.away(), "", "replicas join only once all that run have their names in the zone, and "+d.plan.whyAway())
+	default:
+		d.refuse(Refusal{
+			Code: "not-spread", Cluster: left[0].Cluster,
+			Message: joinIDs(left) + " cannot be restarted with a name in the zone now, and no replica joins before that",
+			Hint:    "see to what the plan puts off, then run the same command again",
+		})
+	}
+}
+
+// refuseFormerNames refuses to take the names in the zone away from replicas that have others in another cluster, where the names that
+// they would get mean other pods.
+func refuseFormerNames(pic *picture, d *draft) {
+	t := pic.Topology
+	if t.Spec.Base == "" || regions.Spreads(t) || len(SharedNames(t, pic.answers)) > 0 {
+		return
+	}
+	for _, p := range pic.pools() {
+		if p.replicas() == 0 || p.site.leaves {
+			continue
+		}
+		name := p.nameIn(pic, p.site)
+		if name == "" || name == HostNow(t, p.site.state, p.id(0)) {
+			continue
+		}
+		shares := func(s *site) bool { return s != p.site && len(s.state.Pods) > 0 && p.nameIn(pic, s) == name }
+		if at := slices.IndexFunc(pic.sites, shares); at >= 0 {
+			d.refuse(Refusal{
+				Code: codeSharedNames, Cluster: p.site.name,
+				Message: fmt.Sprintf("%s would get the name %s, which does not lead to it from the replicas in %s", p.id(0),
+					regions.InLine(name), pic.sites[at].name),
+				Hint: "apply the topology with which the database has spread (spread: " + regions.SpreadEnabled + "); to go back to one " +
+					"cluster, take the others out of that one first",
+			})
+			return
+		}
+	}
+}
+
+// nameIn returns the name that the first replica of such a pool would advertise in a site; empty: that is not known. A site that leaves
+// has no template of its own.
+func (p *pool) nameIn(pic *picture, s *site) string {
+	set := s.desiredSet(p.name)
+	if s.leaves {
+		set = p.site.desiredSet(p.name)
+	}
+	id := regions.ReplicaID{Cluster: s.name, Pool: p.name}
+	if all := advertisedBy(pic.Topology, s.cluster, podTemplate(set), textAt(set, "spec.serviceName"))(id).addresses; len(all) == 1 {
+		return all[0].Host
+	}
+	return ""
+}
