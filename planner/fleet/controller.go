@@ -273,7 +273,7 @@ func setObject(object, template map[string]any, replicas int) map[string]any {
 // ordered tells whether the set starts its pods one after the other.
 func (s *set) ordered() bool {
 	spec, _ := s.object["spec"].(map[string]any)
-	return spec["podManagementPolicy"] != "Parallel"
+	return spec["podManagementPolicy"] != "Parallel" && (s.database.initialised || !s.broughtUp)
 }
 
 // imageOf returns the image of the database's container, or of the first container if no name is known.

@@ -35,6 +35,7 @@ type Fleet struct {
 	tally
 
 	container  string                   // of the database, in its pods
+	broughtUp  bool                     // others have installed the database: how does not matter
 	unattended bool                     // nothing initialises the database
 	ca         certificates.Authorities // that issued the certificates of the clusters
 	lostCA     string                   // the one that the replicas trust, if no cluster has its key any more

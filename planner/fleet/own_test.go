@@ -18,6 +18,7 @@ type own struct {
 	base    string // one of ownCommands
 	spread  bool
 	survive string
+	size    string // of the disks; empty: 1Gi
 }
 
 // ownBases is how the bases of these begin. Their overlays are rendered and built as those of users are.
@@ -113,6 +114,9 @@ func (w wanted) ownText() string {
 		base, more = base+"-spread", "spread: enabled"
 	case base == "etcd":
 		more = `advertised: "{pod}.peers"`
+	}
+	if w.own.size != "" {
+		base += "/" + w.own.size
 	}
 	text := fmt.Sprintf(`apiVersion: quorate.dev/v1alpha1
 kind: Topology

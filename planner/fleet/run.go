@@ -112,8 +112,8 @@ func (r *run) execute(ctx context.Context, in planner.Input, plan *planner.Plan)
 // Bring runs a plan for its outcome alone: how long replicas take to start does not matter.
 func (f *Fleet) Bring(ctx context.Context, in planner.Input, plan *planner.Plan) error {
 	usual := f.opts.startTime
-	f.do(func() { f.opts.startTime = min(usual, time.Second) })
-	defer f.do(func() { f.opts.startTime = usual })
+	f.do(func() { f.opts.startTime, f.broughtUp = min(usual, time.Second), true })
+	defer f.do(func() { f.opts.startTime, f.broughtUp = usual, false })
 	return f.Run(ctx, in, plan, "before", func(rollout.Event) {})
 }
 

@@ -1,10 +1,13 @@
 package fleet
 
 import (
+	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
 
@@ -54,25 +57,205 @@ func ways() map[string]way {
 	}
 }
 
-// One plan leads from one cluster to three regions. Nobody leaves before the data has all its voters.
-func TestSpread(t *testing.T) {
-	all := map[string]func(*fleet){}
-	for name, w := range ways() {
-		all[name] = func(f *fleet) {
-			f.must(f.prepare(w.from, "adopted"))
-			c := f.prepare(w.to, "spread")
-			c.fault = func(string, int) fault {
-				if nodes := f.cockroachDB(); nodes != nil && nodes.voters != 5 && f.anyMember(isLeaving)() {
-					f.violation("a node leaves while the data has %d voters", nodes.voters)
-				}
-				return fine
-			}
-			f.must(c)
-			f.spreadOut(w.from, w.to)
-			if e := f.prepare(w.to, "look").plan.Promise.AtRest; !e.Survives[regions.FailureRegion] {
-				f.t.Errorf("in the end %s", e)
+// adopts installs the database as it is before its way.
+func (f *fleet) adopts(w wanted) {
+	f.t.Helper()
+	f.do(func() { f.broughtUp = true })
+	f.must(f.prepare(w, "adopted"))
+}
+
+// neverWeaker has a run check after each step that whatever could fail before it still can. A member that has left counts until its
+// pod is gone.
+func (f *fleet) neverWeaker(c *command) *command {
+	before := c.plan.Promise.AtRest
+	c.on = func(e rollout.Event) {
+		if e.Type != rollout.EventStepDone || c.steps[e.Step].Traits().Removes {
+			return
+		}
+		now := f.exposure()
+		for failure, survived := range before.Survives {
+			if survived && !now.Survives[failure] {
+				f.violation("after %s, %s; before the run, %s", e.Step, now, before)
 			}
 		}
 	}
+	return c
+}
+
+// goes runs a way in one plan. Nobody leaves before the data has all its voters.
+func (f *fleet) goes(w way) {
+	f.t.Helper()
+	f.adopts(w.from)
+	c := f.neverWeaker(f.prepare(w.to, "spread"))
+	c.fault = func(string, int) fault {
+		if nodes := f.cockroachDB(); nodes != nil && nodes.voters != 5 && f.anyMember(isLeaving)() {
+			f.violation("a node leaves while the data has %d voters", nodes.voters)
+		}
+		return fine
+	}
+	f.must(c)
+	f.spreadOut(w.from, w.to)
+	if e := f.prepare(w.to, "look").plan.Promise.AtRest; !e.Survives[regions.FailureRegion] {
+		f.t.Errorf("in the end %s", e)
+	}
+}
+
+// both runs a scenario on the smallest way of each database in which replicas join and leave.
+func both(t *testing.T, scenario func(*fleet, way)) {
+	t.Helper()
+	scenarios(t, map[string]func(*fleet){
+		"etcd":  func(f *fleet) { scenario(f, wayOf(adoptedEtcd(3), 1, 1, 1)) },
+		"nodes": func(f *fleet) { scenario(f, wayOf(adoptedNodes(3), 2, 2, 1)) },
+	})
+}
+
+// One plan leads from one cluster to three regions.
+func TestSpread(t *testing.T) {
+	all := map[string]func(*fleet){}
+	for name, w := range ways() {
+		all[name] = func(f *fleet) { f.goes(w) }
+	}
 	scenarios(t, all)
+}
+
+func TestSpreadInOrder(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.do(func() { f.opts.ordered = true })
+		f.goes(w)
+	})
+}
+
+// The names come in one run, and the regions in another one that restarts nobody.
+func TestSpreadInTwoRuns(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.adopts(w.from)
+		f.must(f.prepare(w.from.renamed(), "names"))
+		f.spreadOut(w.from, w.from.renamed())
+		f.must(f.neverWeaker(f.prepare(w.to, "regions")))
+		f.spreadOut(w.from, w.to)
+	})
+}
+
+// Nobody restarts while the pods that run cannot look the zone up.
+func TestSpreadWithoutTheZone(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.adopts(w.from)
+		f.do(func() { f.network.unlinked["east"] = true })
+		f.failsAt(f.prepare(w.to, "early"), "reach")
+		f.undisturbed()
+		f.knownAs(w.from)
+		f.do(func() { f.network.unlinked["east"] = false })
+		f.must(f.prepare(w.to, "spread"))
+		f.spreadOut(w.from, w.to)
+	})
+}
+
+// failsAt runs a command that has to fail at a step.
+func (f *fleet) failsAt(c *command, step string) {
+	f.t.Helper()
+	err := c.execute()
+	if !slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Type == rollout.EventStepFail && e.Step == step }) {
+		f.t.Fatalf("%s does not fail at %s, but ends with %s, refused with %v\n%s", c.id, step, account(err), c.plan.Refusals, f.tail())
+	}
+}
+
+// A replica that is to leave counts like any other until then.
+func TestSpreadWaitsForThoseThatLeaveLater(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.adopts(w.from)
+		c, last := f.prepare(w.to, "held"), bankIn("east", 2)
+		c.on = func(e rollout.Event) {
+			if e.Type == rollout.EventStepStart && e.Step == "east/partition/bank-1" {
+				f.lastForeignChange = f.now()
+				f.clusters["east"].strand(last)
+			}
+		}
+		f.failsAt(c, "east/partition/bank-1")
+		f.undisturbed(last)
+		f.do(func() { f.clusters["east"].land(last) })
+		time.Sleep(time.Minute)
+		f.must(f.prepare(w.to, "spread"))
+		f.spreadOut(w.from, w.to)
+	})
+}
+
+// While a new cluster does not answer, the restarts would be put off. Nobody joins or leaves without them.
+func TestSpreadWithASilentCluster(t *testing.T) {
+	all := map[string]func(*fleet){}
+	for _, name := range []string{"etcd 3 to 1+1+1", "etcd 3 to 3+3+3", "nodes 3 to 3+3+3"} {
+		all[name] = func(f *fleet) {
+			w := ways()[name]
+			f.adopts(w.from)
+			f.prepare(w.to, "look")
+			f.do(func() { f.silence("north", true) })
+			f.isRefused(f.prepare(w.to, "early"), "silent-cluster")
+		}
+	}
+	scenarios(t, all)
+}
+
+// Afterwards it is a deployment like any other.
+func TestAfterTheSpread(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.goes(w)
+		now, kept := w.to, 3-w.to.replicas["east"]
+		now.image = map[string]string{etcdOne: "etcd:v3.6.9", imageOne: imageTwo}[now.image]
+		more := now.with(3, 3, 3)
+		for i, next := range []wanted{now, more, now.with(2, 2, 1)} {
+			f.must(f.prepare(next, fmt.Sprint("change-", i)))
+			f.regrouped(next, kept+4*(i/2))
+			now = next
+		}
+		f.must(f.replace(now, bankIn("east", 0), "replace"))
+		f.must(f.evacuate(now, "r-east", "away"))
+		f.must(f.restore(now, "r-east", "back"))
+		larger := now.owning(func(o *own) { o.size = "2Gi" })
+		f.must(f.prepare(larger, "larger"))
+		f.regrouped(larger, -1)
+		f.knownAs(larger)
+		if size := f.clusters["east"].claimsOf(bankIn("east", 0))[0].capacity; size != "2Gi" {
+			f.t.Errorf("a disk has %s", size)
+		}
+	})
+}
+
+// An etcd that stays in its cluster is updated and restarted, and keeps its members.
+func TestAdoptedEtcd(t *testing.T) {
+	keeps := func(w wanted) func(*fleet) {
+		return func(f *fleet) {
+			f.adopts(w)
+			w.image = "etcd:v3.6.9"
+			f.must(f.prepare(w, "upgrade"))
+			f.must(f.restart(w, "", "restart"))
+			f.settled(w)
+			f.knownAs(w)
+			if restarted := f.tookDown(); len(restarted) != 6 {
+				f.t.Errorf("restarted: %v", restarted)
+			}
+			for _, replicas := range []map[string]int{{"east": 5}, {"east": 3, "west": 2}, {"east": 1}} {
+				other := w.owning(func(o *own) { o.survive = "failure: none" })
+				other.replicas = replicas
+				f.isRefused(f.prepare(other, fmt.Sprint(replicas)), "members-changed")
+			}
+		}
+	}
+	scenarios(t, map[string]func(*fleet){
+		"flags": keeps(adoptedEtcd(3)), "variables": keeps(adoptedEtcd(3).owning(func(o *own) { o.base = "variables" })),
+	})
+}
+
+// Without new names for those that run, no node can join from another cluster: the plan says so, and so would the database.
+func TestNoJoinUnderLocalNames(t *testing.T) {
+	t.Parallel()
+	simulate(t, defaults(), func(f *fleet) {
+		w := adoptedNodes(3)
+		f.adopts(w)
+		c := f.prepare(w.with(3, 1, 1), "early")
+		f.isRefused(c, "names-not-unique")
+		c.plan.Refusals = nil
+		f.failsAt(c, "north/scale/bank-0")
+		if p := f.clusters["north"].pods["bank-0"]; p.waiting != crashLoop || len(f.database.roll) != 3 {
+			f.t.Errorf("the new replica waits with %q, and there are %d nodes", p.waiting, len(f.database.roll))
+		}
+	})
 }

@@ -1,0 +1,82 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// renamedAt returns a condition: the others look for so many members under their names in the zone. It is asked under the lock.
+func (f *fleet) renamedAt(n int) func() bool {
+	return func() bool {
+		return f.database.roll.count(func(e *entry) bool { return strings.HasSuffix(e.host, f.topology.Spec.DNS.Zone) }) >= n
+	}
+}
+
+// Until the first new member is there, the former topology leads back to the former names.
+func TestSpreadIsTakenBack(t *testing.T) {
+	all := map[string]func(*fleet){}
+	for name, w := range map[string]way{"etcd": wayOf(adoptedEtcd(3), 1, 1, 1), "nodes": wayOf(adoptedNodes(3), 2, 2, 1)} {
+		for renamed := 1; renamed <= 3; renamed++ {
+			all[fmt.Sprint(name, " after ", renamed)] = func(f *fleet) {
+				f.adopts(w.from)
+				f.killedWhen(f.prepare(w.to, "spread"), f.renamedAt(renamed))
+				f.must(f.prepare(w.from, "back"))
+				f.settled(w.from)
+				f.knownAs(w.from)
+			}
+		}
+		all[name+" after the names alone"] = func(f *fleet) {
+			f.adopts(w.from)
+			f.must(f.prepare(w.from.renamed(), "names"))
+			f.must(f.rollback(w.from.renamed(), "", "back"))
+			f.settled(w.from)
+			f.knownAs(w.from)
+		}
+	}
+	scenarios(t, all)
+}
+
+// Once other regions have members, the former names would mean other pods there.
+func TestSpreadIsNotTakenBackLater(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.goes(w)
+		local := w.to.owning(func(o *own) { o.spread = false })
+		f.isRefused(f.prepare(w.from, "former"), "names-not-unique")
+		f.isRefused(f.prepare(local, "local"), "names-not-unique")
+	})
+}
+
+// A member that is down gets its new name before the others are told, and is the same member all the same.
+func TestSpreadWithAMemberThatIsDown(t *testing.T) {
+	repaired := func(ordered bool) func(*fleet) {
+		return func(f *fleet) {
+			w := wayOf(adoptedEtcd(3), 1, 1, 1)
+			f.do(func() { f.opts.ordered = ordered })
+			f.adopts(w.from)
+			bad := w.from
+			bad.image = "etcd:broken"
+			f.failsAt(f.prepare(bad, "bad"), "east/partition/bank-2")
+			f.must(f.prepare(w.to, "spread"))
+			f.regrouped(w.to, 2)
+			f.knownAs(w.to)
+			if len(f.database.roll) != 5 {
+				f.t.Errorf("there have been %d members", len(f.database.roll))
+			}
+		}
+	}
+	scenarios(t, map[string]func(*fleet){"parallel": repaired(false), "ordered": repaired(true)})
+}
+
+// Nor does a replica that is down get a name that nobody can look up.
+func TestSpreadRepairsWithoutTheZone(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.adopts(w.from)
+		bad := w.from
+		bad.image = "db:broken"
+		f.failsAt(f.prepare(bad, "bad"), "east/partition/bank-2")
+		f.do(func() { f.network.unlinked["east"] = true })
+		f.failsAt(f.prepare(w.to, "early"), "before/reach")
+		f.knownAs(w.from)
+	})
+}
