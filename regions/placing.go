@@ -13,13 +13,13 @@ type Placing struct {
 	Unknown bool `json:"unknown,omitempty"`
 }
 
-// Done reports whether no range is known to depend on one region.
+// Done reports whether it is known that no range depends on one region.
 func (p Placing) Done() bool { return p.Left == 0 && !p.Unknown }
 
 func (p Placing) String() string {
 	switch {
 	case p.Unknown:
-		return "ranges of which it is not known whether they are spread over the regions"
+		return "ranges that may depend on one region (it is not known how many)"
 	case p.Left == 1:
 		return "1 range that would lose its quorum with one region"
 	}

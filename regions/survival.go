@@ -74,6 +74,9 @@ func (l Layout) exposure(down map[ReplicaID]bool, anyDown int) Exposure {
 		for _, rule := range l.Replication[1:] {
 			worst = worst.both(l.under(rule).exposure(down, anyDown))
 		}
+		if len(Placed(l.Replication)) < len(l.Replication) {
+			worst.Survives[FailureRegion] = false // they may have fewer voters than their rule says, too
+		}
 		return worst
 	}
 	e := Exposure{Survives: map[Failure]bool{}}
