@@ -40,8 +40,8 @@ func (a *adopted) keepsCertificates(cluster string) {
 	}
 }
 
-// certificates are those of one cluster, with their keys.
-func (a *adopted) certificates(cluster string) *corev1.Secret {
+// certificates are those of one cluster, with their keys; that of the nodes is for more names too.
+func (a *adopted) certificates(cluster string, more ...string) *corev1.Secret {
 	a.t.Helper()
 	ca, err := strayCA()
 	if err != nil {
@@ -54,10 +54,10 @@ func (a *adopted) certificates(cluster string) *corev1.Secret {
 		{File: "client.root", User: "root", Organization: "Cockroach", Client: true},
 		{
 			File: "node", User: "node", Organization: "Cockroach", Server: true, Client: true, Addresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-			Names: []string{
+			Names: append([]string{
 				"localhost", public, public + "." + namespace, public + "." + namespace + ".svc.cluster.local",
 				"*." + a.pool, "*." + service, "*." + service + ".svc.cluster.local",
-			},
+			}, more...),
 		},
 	} {
 		pair, err := ca.Issue(want, time.Now(), rand.Reader)

@@ -115,7 +115,7 @@ func newAdopted(t *testing.T, h *sandboxHandle, s stray) *adopted {
 	}}
 	for _, cluster := range clusterNames {
 		a.namespaces[cluster] = "stray-" + s.name
-		if s.manifests == "multiregion.yaml" { // a namespace for each region, as the scripts have it
+		if s.manifests != "" { // a namespace for each region, as the scripts have it: else the nodes would share their names
 			a.namespaces[cluster] += "-" + cluster
 		}
 		a.settings.Replicas[cluster] = 1
