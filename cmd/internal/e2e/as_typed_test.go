@@ -24,8 +24,8 @@ type typedPage struct {
 	lasting bool
 	// before is typed first, on a page that does not begin with the deployment of the others.
 	before string
-	// leaves are words of its commands that fit no sandbox.
-	leaves string
+	// instead has words of its commands that fit no sandbox, each followed by what is typed in their place.
+	instead []string
 }
 
 // typedPages are the guides in the order in which they are typed. Each begins with what the last one left that cannot be taken back.
@@ -48,9 +48,22 @@ func typedPages() []typedPage {
 		{name: "pipelines"},
 		{name: "permissions"},
 		{name: "upgrading"},
-		{name: "adopting", before: byOthers, leaves: " --authority 10.0.0.53:53"}, // a sandbox answers the names itself
+		{name: "adopting", before: byOthers, instead: []string{byServer, ""}},
+		{name: "spreading", before: inOneCluster, instead: []string{byServer, "", probeImage, " --skip-probe"}},
 	}
 }
+
+// A sandbox answers the names itself, and its pods have no network.
+const (
+	byServer   = " --authority 10.0.0.53:53"
+	probeImage = " --probe-image registry.example.com/quorate:v1.0.0"
+)
+
+// inOneCluster has a CockroachDB in place of that, from the form of its vendor's manifests.
+const inOneCluster = `for c in usw1 use1 euw1; do kubectl --context $c delete namespace bank; done &&
+kubectl --context usw1 create namespace bank && kubectl --context usw1 apply -n bank -f ~/one-cluster.yaml &&
+until kubectl --context usw1 -n bank exec cockroachdb-0 -- cockroach init --insecure --host=localhost; do sleep 0.2; done &&
+kubectl --context usw1 -n bank rollout status statefulset cockroachdb`
 
 // byOthers has a database in place of quorate's that quorate does not know.
 const byOthers = `for c in usw1 use1 euw1; do
@@ -112,6 +125,14 @@ type reader struct {
 func newReader(t *testing.T, h *sandboxHandle) *reader {
 	t.Helper()
 	dir := t.TempDir()
+	manifests, err := os.ReadFile("testdata/adopt/one-cluster.yaml")
+	if err == nil {
+		plain := strings.NewReplacer(append([]string{"NAMESPACE", "bank"}, withoutCertificates...)...).Replace(string(manifests))
+		err = os.WriteFile(filepath.Join(dir, "one-cluster.yaml"), []byte(plain), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	shell := exec.Command("bash", "--norc", "--noprofile", "--noediting")
 	shell.Dir = dir
 	path := strings.Join([]string{filepath.Dir(shared.quorate), filepath.Dir(os.Getenv("QUORATE_KUBECTL")), os.Getenv("PATH")}, ":")
@@ -155,21 +176,22 @@ func (r *reader) code() int {
 	}
 }
 
-// hurry shortens the pauses in the topology, which are there for people and for real databases.
+// hurry shortens the pauses in the topologies, which are there for people and for real databases.
 func (r *reader) hurry() {
 	r.t.Helper()
-	file := filepath.Join(r.dir, "topology.yaml")
-	text, err := os.ReadFile(file)
-	if os.IsNotExist(err) {
-		return
-	}
-	const pauses = "    gateInterval: 200ms\n    soak: 100ms\n"
-	if strings.Contains(string(text), pauses) {
-		return
-	}
-	shorter := strings.Replace(string(text), "\n  rollout:\n", "\n  rollout:\n"+pauses, 1)
-	if err := os.WriteFile(file, []byte(shorter), 0o600); err != nil {
-		r.t.Fatal(err)
+	const section, pauses = "\n  rollout:\n", "    gateInterval: 200ms\n    soak: 100ms\n"
+	for _, file := range []string{filepath.Join(r.dir, "topology.yaml"), filepath.Join(r.dir, "bank", "spread.yaml")} {
+		data, err := os.ReadFile(file)
+		text := string(data)
+		if os.IsNotExist(err) || strings.Contains(text, pauses) {
+			continue
+		}
+		if !strings.Contains(text, section) {
+			text = strings.Replace(text, "\n  regions:\n", section+"    canary: {soak: 100ms}\n  regions:\n", 1)
+		}
+		if err := os.WriteFile(file, []byte(strings.Replace(text, section, section+pauses, 1)), 0o600); err != nil {
+			r.t.Fatal(err)
+		}
 	}
 }
 
@@ -191,10 +213,7 @@ func (r *reader) follows(t *testing.T, page typedPage) {
 		if slices.ContainsFunc(notTyped(), func(begin string) bool { return strings.HasPrefix(command, begin) }) {
 			continue
 		}
-		if page.leaves != "" {
-			command = strings.Replace(command, page.leaves, "", 1)
-		}
-		r.must(command)
+		r.must(strings.NewReplacer(page.instead...).Replace(command))
 		r.hurry()
 	}
 	if page.lasting {
