@@ -18,6 +18,8 @@ type adopted struct {
 	topology *regions.Topology
 	sets     map[string]map[string]any // the StatefulSet of each cluster
 	notes    []string
+	objects  map[string][]map[string]any // all of each cluster
+	profile  kustomize.Profile
 }
 
 // adopts does everything from live objects to built ones, like `quorate adopt` and `quorate plan`.
@@ -27,19 +29,30 @@ func adopts(t *testing.T, cs []adopt.Cluster, o adopt.Options) adopted {
 	if err != nil {
 		t.Fatal(err)
 	}
-	top, problems := regions.Parse(result.Files["topology.yaml"], "topology.yaml")
+	return built(t, result, "topology.yaml")
+}
+
+// built reads one of the topologies that were written, and builds its overlays.
+func built(t *testing.T, result adopt.Result, file string) adopted {
+	t.Helper()
+	top, problems := regions.Parse(result.Files[file], file)
 	if errs := problems.Errors(); len(errs) > 0 {
-		t.Fatalf("the topology is invalid: %v\n%s", errs, result.Files["topology.yaml"])
+		t.Fatalf("the topology is invalid: %v\n%s", errs, result.Files[file])
 	}
-	profile, err := kustomize.LoadProfile(top.Spec.Profile)
+	profile, err := kustomize.ProfileOf(top)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rendering, err := kustomize.Render(top, profile, baseOf(t, result.Files))
+	rendering, err := kustomize.Render(top, profile, below("base/", result.Files))
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := adopted{topology: top, sets: map[string]map[string]any{}, notes: result.Notes}
+	if problems := rendering.AddNamed(top, below("", result.Files)); len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	out := adopted{
+		topology: top, sets: map[string]map[string]any{}, notes: result.Notes, objects: map[string][]map[string]any{}, profile: profile,
+	}
 	for _, overlay := range rendering.Overlays {
 		stream, err := build.Build(rendering.Files, overlay.Dir)
 		if err != nil {
@@ -49,6 +62,7 @@ func adopts(t *testing.T, cs []adopt.Cluster, o adopt.Options) adopted {
 		if err != nil {
 			t.Fatal(err)
 		}
+		out.objects[overlay.Cluster] = objects
 		for _, o := range objects {
 			if o["kind"] == "StatefulSet" {
 				out.sets[overlay.Cluster] = o
@@ -58,11 +72,10 @@ func adopts(t *testing.T, cs []adopt.Cluster, o adopt.Options) adopted {
 	return out
 }
 
-func baseOf(t *testing.T, files map[string][]byte) fs.FS {
-	t.Helper()
+func below(dir string, files map[string][]byte) fs.FS {
 	out := fstest.MapFS{}
 	for name, data := range files {
-		if rest, ok := strings.CutPrefix(name, "base/"); ok {
+		if rest, ok := strings.CutPrefix(name, dir); ok {
 			out[path.Clean(rest)] = &fstest.MapFile{Data: data}
 		}
 	}

@@ -56,6 +56,9 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 	}
 	w.deal(o.Replicas)
 	change := w.change()
+	w.checkOld()
+	w.checkNew()
+	w.checkPolicies()
 	if w.problems != nil {
 		return Result{}, &Unfit{w.problems}
 	}

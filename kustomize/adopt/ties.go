@@ -1,0 +1,183 @@
+package adopt
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+
+	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
+)
+
+// New clusters get the base, which was made for the old ones. This file finds what in it is tied to those, and what it lacks.
+
+// checkOld looks at the clusters in which the database runs.
+func (w *way) checkOld() {
+	for _, c := range w.clusters[:w.old] {
+		set := c.sets[0]
+		w.checkNeeded(c, referencesOf(c.sets))
+		w.checkVolumes(c, set)
+		w.checkServices(c)
+		if slices.ContainsFunc(items(w.container(c), "env"), func(e map[string]any) bool { return text(e, "name") == "QUORATE_POD" }) {
+			w.refuse(c.Name, "StatefulSet %s has its names from quorate already: go on with `quorate apply` of the topology that gave them, "+
+				"and add clusters there", w.set)
+		}
+		if ordered(set) && c.sizes[w.set] > 1 {
+			w.note("%s: podManagementPolicy OrderedReady cannot be changed there: after an outage each replica starts only once the one "+
+				"before it is ready; the new clusters get Parallel", c.Name)
+		}
+	}
+	if !sameEverywhere(w.clusters[:w.old]) {
+		w.note("the new clusters get the base without base/clusters, so with the values of %s where all have one: give them their own by "+
+			"patches in %s", w.clusters[0].Name, SpreadFile)
+	}
+	if w.db.certificates != "" {
+		w.note("the replicas' certificates must hold for their names in the zone too, before they restart: quorate certs check -f %s",
+			SpreadFile)
+	}
+}
+
+// ordered reports whether a StatefulSet starts its pods one after the other.
+func ordered(set map[string]any) bool { return text(set, "spec", "podManagementPolicy") != "Parallel" }
+
+// sameEverywhere reports whether the base needs no part for single clusters.
+func sameEverywhere(clusters []collected) bool {
+	files, _ := base(clusters) // it was written before
+	for name := range files {
+		if strings.HasPrefix(name, "base/clusters/") {
+			return false
+		}
+	}
+	return true
+}
+
+// checkNeeded refuses objects that the pods need, and that are not in the base: a new cluster would lack them.
+func (w *way) checkNeeded(c collected, needed references) {
+	for _, of := range []struct {
+		kind  string
+		names []string
+	}{{"Service", needed.services}, {"ConfigMap", needed.configMaps}, {"ServiceAccount", needed.accounts}} {
+		for _, name := range of.names {
+			live := named(c.Objects, of.kind, name)
+			switch lacks := func(other collected) bool { return named(other.objects, of.kind, name) == nil }; {
+			case len(owners(live)) > 0:
+				w.refuse(c.Name, `%s %s still belongs to %s, so the new clusters would lack it; once that has let go: kubectl --context %s -n %s `+
+					`patch %s %s --type merge -p '{"metadata":{"ownerReferences":null}}'`, of.kind, name, strings.Join(owners(live), ", "),
+					c.Context, c.Namespace, strings.ToLower(of.kind), name)
+			case of.kind == "Service" && !c.selects(fields(live, "spec", "selector")):
+				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods, and the zone has their addresses from it: "+
+					"make a headless one of that name, with the StatefulSet's selector", name)
+			case slices.ContainsFunc(w.clusters[:w.old], lacks) && name != "kube-root-ca.crt":
+				w.note("%s %s is not in the base for all clusters: the new ones need it from a component of their own in %s", of.kind, name,
+					SpreadFile)
+			}
+		}
+	}
+}
+
+// checkVolumes refuses data that a restart would lose, and disks that only the old cluster has.
+func (w *way) checkVolumes(c collected, set map[string]any) {
+	claims, lasting := items(set, "spec", "volumeClaimTemplates"), false
+	for _, v := range items(set, "spec", "template", "spec", "volumes") {
+		claim := text(v, "persistentVolumeClaim", "claimName")
+		lasting = lasting || claim != "" || v["hostPath"] != nil
+		if claim != "" && !slices.ContainsFunc(claims, func(t map[string]any) bool { return nameOf(t) == text(v, "name") }) {
+			w.note("the pods use the claim %s, which is not made for each of them: make one of that name in each new cluster first", claim)
+		}
+	}
+	if !lasting && len(claims) == 0 {
+		w.refuse(c.Name, "StatefulSet %s has no volume that outlives its pods, so each replica would lose its data as it restarts; "+
+			"volumeClaimTemplates cannot be added: restore a backup into a database that has them", w.set)
+	}
+}
+
+// checkServices names what only one cluster can have. Addresses and ports that the cluster chooses are not in the base at all.
+func (w *way) checkServices(c collected) {
+	for _, s := range ofKind(c.objects, "Service") {
+		var own []string
+		if text(s, "spec", "type") == "LoadBalancer" {
+			own = append(own, "a load balancer")
+		}
+		for _, field := range []string{"loadBalancerIP", "externalIPs"} {
+			if at(s, "spec", field) != nil {
+				own = append(own, "the same "+field)
+			}
+		}
+		if name := text(s, "metadata", "annotations", "external-dns.alpha.kubernetes.io/hostname"); name != "" {
+			own = append(own, "the name "+name)
+		}
+		if len(own) > 0 {
+			w.note("Service %s would have %s in each new cluster too: if it should not, change that by patches in %s", nameOf(s),
+				strings.Join(own, " and "), SpreadFile)
+		}
+	}
+}
+
+// checkNew looks at the clusters into which the database is to go, and gives them what they need beside the base.
+func (w *way) checkNew() {
+	first := w.clusters[0]
+	set := first.sets[0]
+	for i := w.old; i < len(w.clusters); i++ {
+		c := &w.clusters[i]
+		if named(c.Objects, "StatefulSet", w.set) != nil {
+			w.refuse(c.Name, "namespace %s has a StatefulSet %s already: if it belongs to this database, name the cluster with --cluster; "+
+				"if not, choose another namespace with --namespace %s=…", c.Namespace, w.set, c.Name)
+		}
+		if secrets := referencesOf(first.sets).secrets; len(secrets) > 0 {
+			w.note("%s: the pods need Secrets (%s) in namespace %s, and quorate copies none: put them there first", c.Name,
+				strings.Join(secrets, ", "), c.Namespace)
+		}
+		if ordered(set) {
+			w.patch(c, "Replicas do not wait for one another to start. This cannot be changed later.", "add", "/spec/podManagementPolicy",
+				"Parallel")
+		}
+		w.checkClasses(c, set)
+		w.checkNodes(c, set)
+	}
+}
+
+// patch changes one field of the StatefulSet in a cluster.
+func (w *way) patch(c *collected, why, op, path, value string) {
+	c.patches = append(c.patches, "# "+why, fmt.Sprintf("- target: {kind: StatefulSet, name: %s}", scalar(w.set)), "  patch: |",
+		fmt.Sprintf("    - {op: %s, path: %s, value: %s}", op, path, scalar(value)))
+}
+
+// checkClasses gives a cluster that lacks a StorageClass of the base its default one.
+func (w *way) checkClasses(c *collected, set map[string]any) {
+	if slices.Contains(c.Offers.NotLooked, "storage classes") {
+		return
+	}
+	classes := c.Offers.StorageClasses
+	usual := slices.IndexFunc(classes, func(s regions.StorageClass) bool { return s.Default })
+	for i, claim := range items(set, "spec", "volumeClaimTemplates") {
+		name := text(claim, "spec", "storageClassName")
+		switch {
+		case slices.ContainsFunc(classes, func(s regions.StorageClass) bool { return s.Name == name }):
+		case usual < 0:
+			w.note("%s has no StorageClass for volume %s, and no default one: make one first, or name another by a patch in %s", c.Name,
+				nameOf(claim), SpreadFile)
+		case name != "":
+			w.patch(c, "The cluster has no StorageClass "+name+"; this is its default one.", "replace",
+				fmt.Sprintf("/spec/volumeClaimTemplates/%d/spec/storageClassName", i), classes[usual].Name)
+			w.note("%s has no StorageClass %s, so %s gives it its default one, %s: check that these disks suit the database", c.Name, name,
+				SpreadFile, classes[usual].Name)
+		}
+	}
+}
+
+// checkNodes says if the pods ask for nodes that a cluster does not have.
+func (w *way) checkNodes(c *collected, set map[string]any) {
+	pods, _ := startup.Of(fields(set, "spec", "template"), "", "", "") // it was recognised
+	wanted := nodeaffinity.NewRequiredNodeAffinity(pods.Spec.NodeSelector, pods.Spec.Affinity)
+	if len(c.Offers.Nodes) > 0 && !slices.ContainsFunc(c.Offers.Nodes, func(n regions.NodeRoom) bool {
+		fits, err := wanted.Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}})
+		return fits && err == nil
+	}) {
+		w.note("%s has no node that fits the pods' nodeSelector and nodeAffinity: label some first, or change these by a patch in %s", c.Name,
+			SpreadFile)
+	}
+}
