@@ -66,7 +66,7 @@ func nameOf(object map[string]any) string { return text(object, "metadata", "nam
 func ofKind(objects []map[string]any, kind string) []map[string]any {
 	var out []map[string]any
 	for _, o := range objects {
-		if regions.IsKind(o, kind) {
+		if regions.IsKind(o, kind) || text(o, "kind") == kind && text(o, "apiVersion") == "rbac.authorization.k8s.io/v1" {
 			out = append(out, o)
 		}
 	}

@@ -115,10 +115,9 @@ func (w *way) deal(given map[string]int) {
 func (w *way) change() startup.Change {
 	var first startup.Change
 	for i, c := range w.clusters[:w.old] {
-		set := c.sets[0]
-		pods, _ := startup.Of(fields(set, "spec", "template"), text(set, "spec", "serviceName"), c.Namespace, c.Domain) // it was recognised
+		pods, _ := podsOf(c, c.sets[0]) // it was recognised
 		start, _ := pods.Start()
-		change := pods.Spread(start, imported(c, w.container(c)))
+		change := pods.Spread(start)
 		for _, problem := range change.Problems {
 			w.refuse(c.Name, "container %s %s", change.Container, problem)
 		}
@@ -141,17 +140,6 @@ func (w *way) change() startup.Change {
 func (w *way) container(c collected) map[string]any {
 	main, _ := mainContainer(c, c.sets[0])
 	return main
-}
-
-// imported returns the names of the variables that a container has from whole ConfigMaps.
-func imported(c collected, container map[string]any) []string {
-	var out []string
-	for _, from := range items(container, "envFrom") {
-		for key := range fields(named(c.Objects, "ConfigMap", text(from, "configMapRef", "name")), "data") {
-			out = append(out, text(from, "prefix")+key)
-		}
-	}
-	return out
 }
 
 // checkPlace looks at the tiers of the replicas' place, which become the cluster's region alone.
@@ -216,7 +204,7 @@ func (w *way) explain(change startup.Change) string {
 		text += "# $patch: delete: variables of the base that said this for one cluster.\n"
 	}
 	if len(change.Added) > 0 {
-		text += "# Variables with a value: settings that suit the round trips between regions.\n"
+		text += "# Variables with a value: settings that suit the round trips between regions; an empty one hides that of a ConfigMap.\n"
 	}
 	return text
 }

@@ -19,7 +19,7 @@ type start struct {
 // the one with the name of the StatefulSet. It returns nil if none of this applies.
 func mainContainer(c collected, set map[string]any) (map[string]any, start) {
 	all := items(set, "spec", "template", "spec", "containers")
-	pods, err := startup.Of(fields(set, "spec", "template"), text(set, "spec", "serviceName"), c.Namespace, c.Domain)
+	pods, err := podsOf(c, set)
 	known, found := pods.Start()
 	for _, container := range all {
 		if err == nil && found && text(container, "name") == known.Container {
@@ -32,6 +32,30 @@ func mainContainer(c collected, set map[string]any) (map[string]any, start) {
 		}
 	}
 	return nil, start{}
+}
+
+// podsOf reads the pods of a StatefulSet, with the variables that they have from ConfigMaps.
+func podsOf(c collected, set map[string]any) (startup.Pods, error) {
+	pods, err := startup.Of(fields(set, "spec", "template"), text(set, "spec", "serviceName"), c.Namespace, c.Domain)
+	pods.Imported = map[string]map[string]string{}
+	data := func(ref map[string]any) map[string]any {
+		return fields(named(c.Objects, "ConfigMap", text(ref, "name")), "data")
+	}
+	for _, container := range containersOf(set) {
+		own := map[string]string{}
+		for _, from := range items(container, "envFrom") {
+			for key, value := range data(fields(from, "configMapRef")) {
+				own[text(from, "prefix")+key], _ = value.(string)
+			}
+		}
+		for _, e := range items(container, "env") {
+			if ref := fields(e, "valueFrom", "configMapKeyRef"); ref != nil {
+				own[text(e, "name")] = text(data(ref), text(ref, "key"))
+			}
+		}
+		pods.Imported[text(container, "name")] = own
+	}
+	return pods, err
 }
 
 // readStart reads under which names the replicas know one another, and where their certificates are. It also checks the port,

@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
-	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
 
@@ -132,18 +132,36 @@ func (w *way) checkNew() {
 				strings.Join(secrets, ", "), c.Namespace)
 		}
 		if ordered(set) {
-			w.patch(c, "Replicas do not wait for one another to start. This cannot be changed later.", "add", "/spec/podManagementPolicy",
-				"Parallel")
+			c.patch("Replicas do not wait for one another to start. This cannot be changed later.", set,
+				"/spec/podManagementPolicy", "Parallel")
 		}
+		w.bindAccounts(c)
 		w.checkClasses(c, set)
 		w.checkNodes(c, set)
 	}
 }
 
-// patch changes one field of the StatefulSet in a cluster.
-func (w *way) patch(c *collected, why, op, path, value string) {
-	c.patches = append(c.patches, "# "+why, fmt.Sprintf("- target: {kind: StatefulSet, name: %s}", scalar(w.set)), "  patch: |",
-		fmt.Sprintf("    - {op: %s, path: %s, value: %s}", op, path, scalar(value)))
+// patch sets one field of an object of the base in this cluster.
+func (f *collected) patch(why string, object map[string]any, path, value string) {
+	target := fmt.Sprintf("- target: {kind: %s, name: %s}", text(object, "kind"), scalar(regexp.QuoteMeta(nameOf(object))))
+	f.patches = append(f.patches, "# "+regions.OneLine(why), target, "  patch: |",
+		fmt.Sprintf("    - {op: add, path: %s, value: %s}", path, scalar(value)))
+}
+
+// bindAccounts gives the Roles to the accounts of a cluster's own namespace: kustomize leaves the one that a binding names.
+func (w *way) bindAccounts(c *collected) {
+	first := w.clusters[0]
+	for _, binding := range ofKind(first.objects, "RoleBinding") {
+		lacks := func(other collected) bool { return named(other.objects, "RoleBinding", nameOf(binding)) == nil }
+		if c.Namespace == first.Namespace || slices.ContainsFunc(w.clusters[:w.old], lacks) {
+			continue
+		}
+		for i, subject := range items(binding, "subjects") {
+			if text(subject, "namespace") == first.Namespace {
+				c.patch("The account is in this cluster's namespace.", binding, fmt.Sprintf("/subjects/%d/namespace", i), c.Namespace)
+			}
+		}
+	}
 }
 
 // checkClasses gives a cluster that lacks a StorageClass of the base its default one.
@@ -161,7 +179,7 @@ func (w *way) checkClasses(c *collected, set map[string]any) {
 			w.note("%s has no StorageClass for volume %s, and no default one: make one first, or name another by a patch in %s", c.Name,
 				nameOf(claim), SpreadFile)
 		case name != "":
-			w.patch(c, "The cluster has no StorageClass "+name+"; this is its default one.", "replace",
+			c.patch("The cluster has no StorageClass "+name+"; this is its default one.", set,
 				fmt.Sprintf("/spec/volumeClaimTemplates/%d/spec/storageClassName", i), classes[usual].Name)
 			w.note("%s has no StorageClass %s, so %s gives it its default one, %s: check that these disks suit the database", c.Name, name,
 				SpreadFile, classes[usual].Name)
@@ -171,7 +189,7 @@ func (w *way) checkClasses(c *collected, set map[string]any) {
 
 // checkNodes says if the pods ask for nodes that a cluster does not have.
 func (w *way) checkNodes(c *collected, set map[string]any) {
-	pods, _ := startup.Of(fields(set, "spec", "template"), "", "", "") // it was recognised
+	pods, _ := podsOf(w.clusters[0], set) // it was recognised
 	wanted := nodeaffinity.NewRequiredNodeAffinity(pods.Spec.NodeSelector, pods.Spec.Affinity)
 	if len(c.Offers.Nodes) > 0 && !slices.ContainsFunc(c.Offers.Nodes, func(n regions.NodeRoom) bool {
 		fits, err := wanted.Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}})

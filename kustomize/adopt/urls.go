@@ -28,6 +28,8 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 			"http://$(POD_NAME).SERVICE:%d)", flags.Advertised[0], value, s.Known.Ports[flags.URLs[flags.Advertised[0]]])
 	case scheme != "http":
 		how.why = "its members have certificates"
+	case !ownAddress.MatchString(s.Variable(flags.ClientAddress)):
+		how.why = fmt.Sprintf("%s leads to other members, and quorate has to ask each one itself (remove that variable)", flags.ClientAddress)
 	default:
 		how.why = otherURLs(s, scheme, host)
 	}
@@ -36,6 +38,9 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 	}
 	return how
 }
+
+// ownAddress matches an address of a pod itself, or none.
+var ownAddress = regexp.MustCompile(`^((\w+://)?(\{pod\}|localhost\b|127\.0\.0\.1\b)[^,]*)?$`)
 
 // otherURLs says which URLs are not as the profile's commands expect: they have one scheme and the profile's ports, and a member is
 // advertised under one name.

@@ -123,6 +123,8 @@ type Running struct {
 	URLs map[string]string `yaml:"urls" json:"-"`
 	// VariablePrefix is set if every flag can be given as a variable instead: --a-b as the prefix and A_B.
 	VariablePrefix string `yaml:"variablePrefix" json:"-"`
+	// ClientAddress is the variable that tells the profile's client which replica to ask.
+	ClientAddress string `yaml:"clientAddress" json:"-"`
 	// ConfigFile is the flag with a file that takes the place of all flags and variables.
 	ConfigFile string `yaml:"configFile" json:"-"`
 	// ChangesMembers is a regular expression that matches a script which adds or removes members.

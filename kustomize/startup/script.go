@@ -1,6 +1,7 @@
 package startup
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -27,17 +28,18 @@ func (c *Change) script(s Start, script string, known variables, with []string) 
 	syntax.Walk(parsed, func(node syntax.Node) bool {
 		switch n := node.(type) {
 		case *syntax.Assign:
-			if n.Name != nil && slices.Contains(s.Known.Running.Spread.Variables, n.Name.Value) && !n.Naked {
+			if n.Name != nil && !n.Naked && n.Name.Value != s.Known.Running.ClientAddress &&
+				slices.Contains(s.Known.Running.Spread.Variables, n.Name.Value) {
 				c.problem("sets %s in its script, over what quorate sets: give it as a flag, or under env", n.Name.Value)
 			}
 		case *syntax.CallExpr:
 			if words := s.written(script, n, known); starts(s.Known, words) {
 				edits = append(edits, c.call(s, script, n, words, with)...)
-				return len(n.Assigns) > 0
 			}
 		}
 		return true
 	})
+	slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Compare(a.from, b.from) })
 	for _, e := range slices.Backward(edits) {
 		script = script[:e.from] + e.text + script[e.to:]
 	}

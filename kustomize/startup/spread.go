@@ -21,12 +21,12 @@ type Change struct {
 	Problems, Doubts []string
 }
 
-// Spread returns that change for the container of a start. imported are the names of the variables that it has from ConfigMaps by envFrom.
-func (p Pods) Spread(s Start, imported []string) Change {
+// Spread returns that change for the container of a start.
+func (p Pods) Spread(s Start) Change {
 	was := p.Spec.Containers[slices.IndexFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Name == s.Container })]
 	how, known := s.Known.Running.Spread, p.variablesOf(was)
 	c := Change{Container: s.Container}
-	with := slices.Concat(how.With, c.suit(s, imported))
+	with := slices.Concat(how.With, c.suit(s))
 	line := slices.Concat(was.Command, was.Args)
 	is := *was.DeepCopy()
 	if at := scriptAt(known.line(was)); at >= 0 {
@@ -41,15 +41,39 @@ func (p Pods) Spread(s Start, imported []string) Change {
 	if !slices.Equal(was.Args, is.Args) {
 		c.Args = append([]string{}, is.Args...)
 	}
-	is.Env = slices.DeleteFunc(is.Env, func(e corev1.EnvVar) bool {
-		gone := slices.Contains(how.Variables, e.Name)
-		if gone {
-			c.Removed = append(c.Removed, e.Name)
-		}
-		return gone
-	})
-	c.check(p, s, is, imported)
+	is.Env = c.variables(s, is.Env)
+	c.check(p, s, is)
 	return c
+}
+
+// variables returns those that stay. One that comes with a whole ConfigMap cannot be taken away, but can be empty.
+func (c *Change) variables(s Start, env []corev1.EnvVar) []corev1.EnvVar {
+	for _, name := range s.Known.Running.Spread.Variables {
+		own := func(e corev1.EnvVar) bool { return e.Name == name }
+		if slices.ContainsFunc(env, own) {
+			c.Removed, env = append(c.Removed, name), slices.DeleteFunc(env, own)
+		} else if _, imported := s.imported[name]; imported {
+			c.Added = append(c.Added, corev1.EnvVar{Name: name})
+		}
+	}
+	return env
+}
+
+// textsOf returns all texts of a container in which variables are filled in.
+func textsOf(c corev1.Container) []string {
+	out := slices.Concat(c.Command, c.Args)
+	for _, e := range c.Env {
+		out = append(out, e.Value)
+	}
+	for _, probe := range []*corev1.Probe{c.ReadinessProbe, c.LivenessProbe, c.StartupProbe} {
+		if probe != nil && probe.Exec != nil {
+			out = append(out, probe.Exec.Command...)
+		}
+	}
+	for _, mount := range c.VolumeMounts {
+		out = append(out, mount.SubPathExpr)
+	}
+	return out
 }
 
 func (c *Change) problem(format string, args ...any) {
@@ -59,12 +83,12 @@ func (c *Change) problem(format string, args ...any) {
 }
 
 // suit adds the settings for a wide network, as variables where the database has them, and otherwise returns them.
-func (c *Change) suit(s Start, imported []string) []string {
+func (c *Change) suit(s Start) []string {
 	all := s.Known.Running.Spread.UnlessSet
 	var added []corev1.EnvVar
 	for _, argument := range all {
 		flag, value, _ := strings.Cut(argument, "=")
-		if _, set := s.Setting(flag); set || slices.Contains(imported, s.variableFor(flag)) {
+		if _, set := s.Setting(flag); set {
 			c.Doubts = append(c.Doubts, fmt.Sprintf("it keeps its own %s; between regions quorate would use %s", flag, strings.Join(all, " ")))
 			return nil
 		}
@@ -112,7 +136,7 @@ func argv(s Start, was corev1.Container, known variables, with []string) (comman
 }
 
 // check reads the changed container as a plan will, and looks for what would still depend on the former names.
-func (c *Change) check(p Pods, s Start, is corev1.Container, imported []string) {
+func (c *Change) check(p Pods, s Start, is corev1.Container) {
 	how, known := s.Known.Running.Spread, p.variablesOf(is)
 	for _, argument := range how.With { // the overlay sets these
 		known[strings.Trim(reference.FindString(argument), "$()")] = "set"
@@ -121,19 +145,11 @@ func (c *Change) check(p Pods, s Start, is corev1.Container, imported []string) 
 		c.problem("gets %s from a variable: write that into the command itself", strings.Join(after.Unspread(), ", "))
 	}
 	for _, flag := range how.Needs {
-		if _, set := s.Setting(flag); !set && !slices.Contains(imported, s.variableFor(flag)) {
+		if _, set := s.Setting(flag); !set {
 			c.problem("has no %s, whose default changes with the replica's name: set it to what it is now", flag)
 		}
 	}
-	for _, name := range how.Variables {
-		if slices.Contains(imported, name) {
-			c.problem("gets %s by envFrom, where no patch can take it away: write it under env", name)
-		}
-	}
-	rest := slices.Concat(is.Command, is.Args)
-	for _, e := range is.Env {
-		rest = append(rest, e.Value)
-	}
+	rest := textsOf(is)
 	for _, name := range c.Removed {
 		if slices.ContainsFunc(rest, regexp.MustCompile(`\$[({]?`+name+`\b`).MatchString) {
 			c.problem("uses the variable %s, which changes, for something else too: give that a variable of its own", name)

@@ -22,7 +22,9 @@ type Pods struct {
 	Service   string // the governing Service
 	Namespace string
 	Domain    string // the cluster's DNS domain, such as cluster.local
-	metadata  map[string]any
+	// Imported are the variables that containers have from ConfigMaps, by the names of both, if anybody has read them.
+	Imported map[string]map[string]string
+	metadata map[string]any
 }
 
 // Of reads the pods of a StatefulSet from its spec.template. What it refuses, every API server would refuse too.
@@ -49,12 +51,18 @@ type Start struct {
 	Command   Command
 	calls     []Command
 	variables variables
+	imported  map[string]string
 }
 
 // Setting returns the value of a flag, or of the variable that stands for it.
 func (s Start) Setting(flag string) (value string, found bool) {
-	if value, found = s.Command.Value([]string{flag}); !found {
-		value, found = s.variables[s.variableFor(flag)]
+	if value, found = s.Command.Value([]string{flag}); found {
+		return value, true
+	}
+	name := s.variableFor(flag)
+	value, found = s.variables[name]
+	if other, imported := s.imported[name]; imported && (!found || value == "${"+name+"}") {
+		return other, true
 	}
 	return value, found
 }
@@ -92,6 +100,7 @@ func (p Pods) Start() (Start, bool) {
 	for _, find := range []func(corev1.Container, variables) (Start, bool){startOf, entryPointOf} {
 		for _, container := range p.Spec.Containers {
 			if start, found := find(container, p.variablesOf(container)); found {
+				start.imported = p.Imported[container.Name]
 				return start, true
 			}
 		}

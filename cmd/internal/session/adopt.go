@@ -3,10 +3,13 @@ package session
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/hashicorp/go-multierror"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/dns/stub"
@@ -80,28 +83,59 @@ func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topolog
 	if err != nil || profile.Hooks.ClusterID == nil {
 		return ""
 	}
-	id := regions.ReplicaID{Cluster: clusters[0].Name, Pool: t.Pools(t.OrderedClusters()[0])[0].Name}
+	id := readyReplica(clusters[0], t.Pools(t.OrderedClusters()[0])[0])
 	opened, err := s.openAll(clusters[:1])
 	if err != nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, profile.Hooks.ClusterID.TimeoutDuration())
-	defer cancel()
-	result, _, err := unshadowed(ctx, opened[id.Cluster].Exec, profile.Shadowing, kube.ExecRequest{
-		Namespace: clusters[0].Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
-		Argv: profile.Hooks.ClusterID.Command(planner.Host(t, id), profile.SeedPort),
-	})
+	hooks := []*kustomize.Hook{profile.Hooks.ClusterID}
+	if t.ListsMembers() && profile.Hooks.Serves != nil { // its ID is told to anybody, its data only to those who need not log in
+		hooks = append(hooks, profile.Hooks.Serves)
+	}
+	for _, hook := range hooks {
+		ctx, cancel := context.WithTimeout(ctx, profile.Hooks.ClusterID.TimeoutDuration())
+		result, _, err := unshadowed(ctx, opened[id.Cluster].Exec, profile.Shadowing, kube.ExecRequest{
+			Namespace: clusters[0].Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
+			Argv: hook.Command(planner.Host(t, id), profile.SeedPort),
+		})
+		cancel()
+		if why := whyUnasked(t, id, hook.Argv[0], result, err); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// readyReplica returns the first replica of a pool that is ready, or else its first.
+func readyReplica(c adopt.Cluster, pool regions.PoolSize) regions.ReplicaID {
+	for ordinal := range pool.Replicas {
+		id := regions.ReplicaID{Cluster: c.Name, Pool: pool.Name, Ordinal: ordinal}
+		if slices.ContainsFunc(c.Pods, func(object map[string]any) bool {
+			var pod corev1.Pod
+			return runtime.DefaultUnstructuredConverter.FromUnstructured(object, &pod) == nil && pod.Name == id.Pod() &&
+				slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+					return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+				})
+		}) {
+			return id
+		}
+	}
+	return regions.ReplicaID{Cluster: c.Name, Pool: pool.Name}
+}
+
+// whyUnasked says how a program failed in a replica; empty: it did not.
+func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, result kube.ExecResult, err error) string {
 	said := strings.TrimSpace(result.Stderr + result.Stdout)
 	last := said[strings.LastIndexByte(said, '\n')+1:]
 	switch {
+	case err == nil && result.ExitCode == 0:
+		return ""
 	case err != nil:
-		return "no command could be run in " + id.String() + " (" + err.Error() + ")"
-	case result.ExitCode != 0 && !t.Secure():
-		return "a command in " + id.String() + " failed (" + last + ")"
-	case result.ExitCode != 0:
+		return "no command could be run in " + id.String() + " (" + err.Error() + "; it takes " + program + " there)"
+	case t.Secure():
 		return "a command with the certificates in " + t.CertificatesDirectory() + " of " + id.String() + " was refused (" + last + ")"
 	}
-	return ""
+	return "a command failed in " + id.String() + " (" + last + "; " + program + " must get an answer there at 127.0.0.1, without a login)"
 }
 
 // LookTakingOver loads the deployment that was just written, and asks every cluster about it. Its objects were made by

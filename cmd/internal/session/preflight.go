@@ -41,6 +41,11 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 		return failure.Advise(failure.Unsafe(errors.New(failures("the clusters cannot run the deployment (nothing was changed)", found))),
 			"fix what failed, then run the same command again; if the clusters add nodes by themselves when needed, pass --skip-preflight")
 	}
+	for _, f := range found {
+		if f.Level == preflight.Warning && f.Check == "pod-addresses" { // nothing mends that later
+			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.OneLine(f.Message), regions.OneLine(f.Hint))
+		}
+	}
 	in := func(level preflight.Level) (n int) {
 		for _, f := range found {
 			if f.Level == level {

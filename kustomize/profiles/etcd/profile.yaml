@@ -130,6 +130,7 @@ running:
   advertisedIn: [ETCD_INITIAL_ADVERTISE_PEER_URLS]
   variablePrefix: ETCD_
   urls: {--initial-advertise-peer-urls: peer, --advertise-client-urls: client, --listen-peer-urls: peer, --listen-client-urls: client}
+  clientAddress: ETCDCTL_ENDPOINTS
   # With it, flags and variables are ignored (server/etcdmain/config.go).
   configFile: --config-file
   changesMembers: '\bmember\s+(add|remove|update)\b'

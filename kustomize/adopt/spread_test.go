@@ -1,0 +1,202 @@
+package adopt_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"gotest.tools/v3/assert"
+	"gotest.tools/v3/golden"
+
+	"quorate.dev/quorate/kustomize/adopt"
+	"quorate.dev/quorate/kustomize/build"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+const (
+	published = "../../cmd/internal/e2e/testdata/adopt/"
+	script    = "testdata/script.yaml"
+	vendors   = published + "one-cluster.yaml"
+)
+
+// move is a database in one cluster, and the two into which it is to go.
+type move struct {
+	from []adopt.Cluster
+	adopt.Options
+}
+
+// moving reads manifests after edits, which are pairs of old and new text.
+func moving(t *testing.T, file string, edits ...string) move {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	assert.NilError(t, err)
+	text := string(data)
+	for pair := range slices.Chunk(edits, 2) {
+		assert.Assert(t, strings.Contains(text, pair[0]), "%s has no %q", file, pair[0])
+		text = strings.ReplaceAll(text, pair[0], pair[1])
+	}
+	objects, err := build.Objects([]byte(strings.ReplaceAll(text, "NAMESPACE.", "bank.")))
+	assert.NilError(t, err)
+	cluster := func(name, region string) adopt.Cluster {
+		return adopt.Cluster{
+			Name: name, Region: region, Context: name, Namespace: "bank", Domain: regions.ClusterDomain,
+			Offers: regions.ClusterResources{StorageClasses: []regions.StorageClass{{Name: "standard", Default: true}}},
+		}
+	}
+	m := move{from: []adopt.Cluster{cluster("usw1", "us-west1")}}
+	m.from[0].Objects = objects
+	m.Zone, m.Into = "bank.example.com", []adopt.Cluster{cluster("use1", "us-east1"), cluster("euw1", "europe-west1")}
+	return m
+}
+
+// arrives builds where the database is to go.
+func (m move) arrives(t *testing.T) adopted {
+	t.Helper()
+	result, err := adopt.Files(m.from, m.Options)
+	assert.NilError(t, err)
+	return built(t, result, adopt.SpreadFile)
+}
+
+func (a adopted) refusals() (codes []string) {
+	for _, r := range planner.Build(planner.Input{Topology: a.topology, Profile: a.profile, Desired: a.objects, Offline: true}).Refusals {
+		codes = append(codes, r.Code)
+	}
+	return codes
+}
+
+func (a adopted) layout() string {
+	var sizes []string
+	for _, name := range []string{"usw1", "use1", "euw1", "usw2"} {
+		if c, found := a.topology.ClusterByName(name); found {
+			sizes = append(sizes, fmt.Sprint(a.topology.Pools(c)[0].Replicas))
+		}
+	}
+	return strings.Join(sizes, "+")
+}
+
+const fromConfigMap = "        envFrom: [{configMapRef: {name: settings}}]\n        env: [{name: SERVICE"
+
+// The forms in which people install a database get its profile, and a component with which a plan finds nothing against them.
+func TestForms(t *testing.T) {
+	const full = ".{namespace}.svc.cluster.local"
+	for name, c := range map[string]struct {
+		move
+		profile, advertised, layout string
+	}{
+		"the vendor's": {moving(t, vendors), "cockroachdb", "{pod}.cockroachdb" + full, "3+3+3"},
+		"the vendor's, insecure": {
+			moving(t, vendors, "--certs-dir /cockroach/cockroach-certs", "--insecure"), "cockroachdb", "{pod}.cockroachdb" + full, "3+3+3",
+		},
+		"Helm":      {moving(t, published+"helm.yaml", "replicas: 1", "replicas: 3"), "cockroachdb", "{pod}.bank-cockroachdb" + full, "3+3+3"},
+		"etcd.io":   {moving(t, published+"etcd.yaml"), "etcd", "{pod}.etcd", "1+1+1"},
+		"variables": {moving(t, published+"etcd-variables.yaml"), "etcd", "{pod}.store-peers" + full, "1+1+1"},
+		"entry point": {
+			moving(t, published+"etcd-variables.yaml", "command: [/usr/local/bin/etcd]", ""), "etcd", "{pod}.store-peers" + full, "1+1+1",
+		},
+		"script": {moving(t, script, "replicas: 3", "replicas: 5"), "etcd", "{pod}.peers", "2+2+1"},
+		"ConfigMap": {moving(t, script, "        env: [{name: SERVICE", fromConfigMap, "--listen-peer-urls http://0.0.0.0:2380", "", "---\n",
+			"---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {ETCD_LISTEN_PEER_URLS: 'http://0.0.0.0:2380', "+
+				"ETCD_INITIAL_CLUSTER_STATE: new, ETCD_NAME: a}}\n---\n"), "etcd", "{pod}.peers", "1+1+1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			result, err := adopt.Files(c.from, c.Options)
+			assert.NilError(t, err)
+			now, then := built(t, result, "topology.yaml"), built(t, result, adopt.SpreadFile)
+			assert.Equal(t, now.topology.Spec.Profile, c.profile)
+			assert.Equal(t, now.topology.Spec.Advertised, c.advertised)
+			assert.Equal(t, then.layout(), c.layout)
+			assert.Equal(t, then.topology.Spec.Survive.Failure, regions.FailureRegion)
+			assert.Check(t, then.refusals() == nil, then.refusals())
+			variablesAreWhole(t, containerOf(t, then.sets["euw1"]))
+
+			c.Into = nil
+			before, err := adopt.Files(c.from, c.Options)
+			assert.NilError(t, err)
+			for file, data := range before.Files {
+				assert.Equal(t, string(result.Files[file]), string(data), "--into changes "+file)
+			}
+			if strings.Contains(string(result.Files["spread/statefulset.yaml"]), "--") {
+				result.Files[adopt.SpreadFile] = []byte(strings.Replace(string(result.Files[adopt.SpreadFile]), "[./spread]", "[]", 1))
+				assert.Check(t, slices.Contains(built(t, result, adopt.SpreadFile).refusals(), "not-spread"))
+			}
+		})
+	}
+}
+
+// variablesAreWhole checks what the API server and the kubelet need: one source for each variable, and references only to earlier ones.
+func variablesAreWhole(t *testing.T, container map[string]any) {
+	t.Helper()
+	env := container["env"].([]any)
+	for i, item := range env {
+		e := item.(map[string]any)
+		value, _ := e["value"].(string)
+		assert.Check(t, e["$patch"] == nil && (value == "" || e["valueFrom"] == nil), e)
+		for _, later := range env[i:] {
+			assert.Check(t, !strings.Contains(value, fmt.Sprintf("$(%s)", later.(map[string]any)["name"])), env)
+		}
+	}
+}
+
+func TestSpreadFiles(t *testing.T) {
+	m := moving(t, script)
+	result, err := adopt.Files(m.from, m.Options)
+	assert.NilError(t, err)
+	for _, name := range []string{adopt.SpreadFile, "spread/kustomization.yaml", "spread/statefulset.yaml"} {
+		golden.Assert(t, string(result.Files[name]), filepath.Join("golden", name))
+	}
+}
+
+func TestLayouts(t *testing.T) {
+	for _, c := range []struct {
+		now      string
+		given    map[string]int
+		into     int
+		layout   string
+		survives regions.Failure
+	}{
+		{"1", nil, 2, "1+1+1", regions.FailureRegion},
+		{"7", nil, 2, "3+2+2", regions.FailureRegion},
+		{"3", map[string]int{"usw1": 2}, 2, "2+2+1", regions.FailureRegion},
+		{"3", map[string]int{"usw1": 3, "use1": 1, "euw1": 1}, 2, "3+1+1", regions.FailureNode},
+		{"3", nil, 1, "2+1", regions.FailureNode},
+		{"3", nil, 3, "1+2+1+1", regions.FailureRegion},
+	} {
+		m := moving(t, script, "replicas: 3", "replicas: "+c.now)
+		m.Into = append(m.Into, adopt.Cluster{Name: "usw2", Context: "usw2", Region: "us-west1", Namespace: "bank"})[:c.into]
+		m.Replicas = c.given
+		a := m.arrives(t)
+		assert.Check(t, a.layout() == c.layout && a.topology.Spec.Survive.Failure == c.survives, "%v: %s, %s", c, a.layout(),
+			a.topology.Spec.Survive.Failure)
+		assert.Equal(t, a.says("loss of a region"), c.survives != regions.FailureRegion)
+	}
+}
+
+func (a adopted) says(word string) bool { return strings.Contains(strings.Join(a.notes, "\n"), word) }
+
+// An etcd whose members quorate could not ask, or could not count on, stays generic and cannot spread. Both say why.
+func TestGenericEtcd(t *testing.T) {
+	const hook = "        lifecycle: {preStop: {exec: {command: [sh, -c, 'etcdctl member remove $(id)']}}}\n        command:\n"
+	for why, edits := range map[string][]string{
+		"preStop":                 {"        command:\n", hook},
+		"script of container":     {"mkdir -p /var/run/etcd", "etcdctl member add $HOSTNAME"},
+		"--config-file":           {"--initial-cluster-token bank", "--config-file /etc/etcd.yaml"},
+		"--listen-client-urls":    {"0.0.0.0:2379", "0.0.0.0:4001"},
+		"--advertise-client-urls": {"http://${HOSTNAME}.${SERVICE}:2379", "http://etcd:2379"},
+		"${POD_IP}":               {"http://${HOSTNAME}.${SERVICE}:2380", "http://${POD_IP}:2380"},
+		"ETCDCTL_ENDPOINTS":       {"env: [", "env: [{name: ETCDCTL_ENDPOINTS, value: 'etcd:2379'}, "},
+		"no etcdctl":              nil,
+	} {
+		m := moving(t, script, edits...)
+		if edits == nil {
+			m.Unasked = why
+		}
+		m.refused(t, why)
+		m.Into = nil
+		a := adopts(t, m.from, m.Options)
+		assert.Check(t, a.topology.Spec.Profile == "generic" && a.topology.Spec.Survive.Model == regions.ModelQuorumGroup && a.says(why), why)
+	}
+}
