@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -17,6 +18,7 @@ type foundSet struct {
 	name       string // the name that it is built with
 	service    string // the governing Service
 	containers []string
+	volumes    []string
 	dns        dnsSettings
 }
 
@@ -90,12 +92,7 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names around) {
 }
 
 // firstLine returns the line at which a document's content begins, below its comments.
-func firstLine(doc *yaml.Node) int {
-	if doc.Kind == yaml.DocumentNode && len(doc.Content) > 0 {
-		return doc.Content[0].Line
-	}
-	return doc.Line
-}
+func firstLine(doc *yaml.Node) int { return rootOf(doc).Line }
 
 // readSet records a StatefulSet.
 func (r *baseReader) readSet(file string, doc *yaml.Node, name string, names around) {
@@ -120,16 +117,25 @@ func (r *baseReader) readSet(file string, doc *yaml.Node, name string, names aro
 	for _, c := range set.Spec.Template.Spec.Containers {
 		found.containers = append(found.containers, c.Name)
 	}
+	for _, name := range slices.Concat(scalars(podSpec(doc), "volumes", "name"), scalars(child(rootOf(doc), "spec"), "volumeClaimTemplates",
+		"metadata", "name")) {
+		found.volumes = append(found.volumes, name.Value)
+	}
 	found.dns.merge(podSpec(doc))
 	r.sets = append(r.sets, found)
 }
 
 // podSpec returns the pods' spec in a StatefulSet or in a patch for one, or nil if there is none.
 func podSpec(doc *yaml.Node) *yaml.Node {
+	return child(child(child(rootOf(doc), "spec"), "template"), "spec")
+}
+
+// rootOf returns the content of a document, or any other node itself.
+func rootOf(doc *yaml.Node) *yaml.Node {
 	if doc.Kind == yaml.DocumentNode && len(doc.Content) > 0 {
-		doc = doc.Content[0]
+		return doc.Content[0]
 	}
-	return child(child(child(doc, "spec"), "template"), "spec")
+	return doc
 }
 
 func (r *baseReader) statefulSets() map[string][]string {

@@ -2,10 +2,14 @@ package kustomize
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/kustomize/profiles"
+	"quorate.dev/quorate/regions"
 )
 
 // connection says how the commands of a profile connect to the database: with certificates or without.
@@ -22,6 +26,20 @@ const argumentsItem = "{arguments}"
 type reach struct {
 	certificates string // the directory in the container; empty: not used
 	advertised   string // the scheme of the URLs by which the replicas are known
+	// files has the paths of those files in the directory that are elsewhere, by their usual names.
+	files map[string]string
+}
+
+// reachOf returns how commands reach replicas that have certificates.
+func reachOf(t *regions.Topology) reach {
+	how := reach{certificates: strings.TrimSuffix(t.CertificatesDirectory(), "/"), advertised: scheme(t)}
+	facts, _ := profiles.Of(t.Spec.Profile)
+	for _, issued := range facts.Certificates.Issued {
+		if own := t.Spec.TLS.Files; own != nil && !issued.Server {
+			how.files = map[string]string{facts.Certificates.Trusted: own.CA, issued.File + ".crt": own.Cert, issued.File + ".key": own.Key}
+		}
+	}
+	return how
 }
 
 // connect removes the field connections from a profile's document, and inserts one of its entries wherever it is referenced:
@@ -45,7 +63,7 @@ func connect(document []byte, how reach) ([]byte, error) {
 		if how.certificates != "" {
 			chosen = both.Secure
 		}
-		chosen = chosen.within(how.certificates)
+		chosen = chosen.within(how)
 		chosen.write(profile, strings.NewReplacer("{scheme}", chosen.Scheme, "{advertised}", how.advertised, "{parameters}",
 			chosen.Parameters))
 		return yaml.Marshal(profile)
@@ -53,9 +71,13 @@ func connect(document []byte, how reach) ([]byte, error) {
 	return document, nil
 }
 
-// within tells the connection in which directory its certificates are.
-func (c connection) within(directory string) connection {
-	at := strings.NewReplacer("{certificates}", directory)
+// within tells the connection where its certificates are.
+func (c connection) within(how reach) connection {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(how.files)) {
+		pairs = append(pairs, "{certificates}/"+name, how.files[name])
+	}
+	at := strings.NewReplacer(append(pairs, "{certificates}", how.certificates)...)
 	c.Parameters, c.Arguments = at.Replace(c.Parameters), slices.Clone(c.Arguments)
 	for i, argument := range c.Arguments {
 		c.Arguments[i] = at.Replace(argument)

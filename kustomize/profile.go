@@ -143,7 +143,7 @@ func connectedProfile(t *regions.Topology) (Profile, error) {
 	if !t.Secure() {
 		return LoadProfile(t.Spec.Profile)
 	}
-	p, err := loadProfile(t.Spec.Profile, reach{strings.TrimSuffix(t.CertificatesDirectory(), "/"), scheme(t)})
+	p, err := loadProfile(t.Spec.Profile, reachOf(t))
 	if err != nil || regions.RequiresCertificates(t) {
 		return p, err
 	}

@@ -31,6 +31,8 @@ type values struct {
 	Optional     bool     // they have certificates, but also talk to others without any
 	Scheme       string   // of the URLs by which the replicas are known
 	Certificates string   // the Secret with the certificates
+	Volume       string   // the pod's volume with them
+	MountedAt    string   // where the overlay mounts it in manifests of the user's own; empty: it does not
 	// Issuer is the cert-manager issuer for the certificates. It has no name if cert-manager does not issue them.
 	Issuer regions.Issuer
 	// Issued are the certificates of a cluster. The names of their Secrets are from IssuedName.
@@ -89,6 +91,10 @@ func baseValues(t *regions.Topology, p Profile) values {
 	if t.Spec.TLS.Issuer != nil {
 		issuer = *t.Spec.TLS.Issuer
 	}
+	volume, mountedAt := "certificates", ""
+	if t.Spec.Base != "" && t.MountsCertificates() {
+		volume, mountedAt = regions.CertificatesVolume, t.CertificatesDirectory()
+	}
 	return values{
 		Header:       baseHeader(t),
 		Name:         t.Metadata.Name,
@@ -108,6 +114,8 @@ func baseValues(t *regions.Topology, p Profile) values {
 		Optional:     t.Secure() && !regions.RequiresCertificates(t),
 		Scheme:       scheme(t),
 		Certificates: regions.CertificatesName(t.Metadata.Name),
+		Volume:       volume,
+		MountedAt:    mountedAt,
 		Issuer:       issuer,
 		Issued:       issuedCertificates(t, regions.Cluster{}, p),
 		DNSZone:      zoneName(t),

@@ -19,7 +19,8 @@ type userBase struct {
 	// statefulSets has the names of the containers by the name of their StatefulSet, and services has its governing Service.
 	statefulSets map[string][]string
 	services     map[string]string
-	hasNamespace bool // a Namespace is among the manifests
+	volumes      map[string][]string // by StatefulSet
+	hasNamespace bool                // a Namespace is among the manifests
 	// dns has the DNS settings of the pods by cluster and StatefulSet.
 	dns map[string]map[string]dnsSettings
 }
@@ -42,6 +43,10 @@ func readUserBase(root fs.FS, dir string) (userBase, error) {
 		return userBase{}, err
 	}
 	b.statefulSets, b.services, b.hasNamespace = r.statefulSets(), r.services(), r.hasNamespace
+	b.volumes = map[string][]string{}
+	for _, set := range r.sets {
+		b.volumes[set.name] = set.volumes
+	}
 	b.files, b.dir = tree.rooted()
 	return b, nil
 }
@@ -98,6 +103,10 @@ func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []
 			continue
 		}
 		v.Pools[i].Searches, v.Pools[i].Options = dns[pool.Name].withNameServer(c.Namespace, c.DNSDomain())
+		if v.MountedAt != "" && slices.Contains(b.volumes[pool.Name], v.Volume) {
+			errs = append(errs, fmt.Errorf("spec.base: StatefulSet %s has a volume %s, and quorate needs that name for its certificates: "+
+				"give yours another one", pool.Name, v.Volume))
+		}
 		if v.Image == "" && !v.Spread {
 			continue
 		}

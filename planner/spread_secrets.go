@@ -26,7 +26,11 @@ type OwnSecrets struct {
 }
 
 // OwnCertificate has the chain that a replica shows, and those in its files, which it may not have read yet: in PEM, or empty if not known.
-type OwnCertificate struct{ Shown, File, Trusted string }
+type OwnCertificate struct {
+	Shown, File, Trusted string
+	// Peer is the chain that it shows to other replicas, if that may be another one. Unseen says why such a replica did not show both.
+	Peer, Unseen string
+}
 
 func keepsOwnSecrets(in Input) bool {
 	return regions.Spreads(in.Topology) && !in.Topology.MountsCertificates() && !in.Offline
@@ -138,6 +142,9 @@ func newCertificatesText(pic *picture, s *site) string {
 	if !pic.Topology.Secure() {
 		return ""
 	}
+	if rules, found := rulesIn(pic, s); found {
+		return ". Have the same authorities issue the certificates: " + rules.needs(s.name, nil)
+	}
 	return ". The certificate of these replicas has to be of the same authority as the others, and valid for " +
 		strings.Join(wildcards(pic.Topology, s.name), " ") + " too"
 }
@@ -211,6 +218,10 @@ func unfitOwn(pic *picture, id regions.ReplicaID, own OwnCertificate) string {
 
 // refuseOwnCertificates refuses to give a replica a name for which its certificate does not hold.
 func refuseOwnCertificates(pic *picture, d *draft) {
+	if len(pic.Profile.Running.TLS.Listeners) > 0 {
+		refuseMemberCertificates(pic, d)
+		return
+	}
 	var unseen []regions.ReplicaID
 	for _, id := range CertificatesAsks(pic.Input) {
 		own := pic.OwnSecrets.Certificates[id]

@@ -18,6 +18,13 @@ const (
 	CertificatesOptional = "optional" // replicas have them, but also talk to others without any
 )
 
+// CertificatesVolume is the volume that the overlay adds to manifests of the user's own, and besideOwn is where it is mounted: such
+// manifests may have something else at the profile's usual place.
+const (
+	CertificatesVolume = "quorate-certificates"
+	besideOwn          = "/etc/quorate/certificates"
+)
+
 // CertificatesName returns the name of the Secret that the replicas' pods mount, and of the ConfigMap with the same content
 // except the keys.
 func CertificatesName(deployment string) string { return RecordName(deployment) + "-certificates" }
@@ -64,6 +71,9 @@ func (t *Topology) MountsCertificates() bool { return t.IssuesCertificates() || 
 
 // CertificatesDirectory returns the directory of the certificates in the database's container. It is empty if that is not known.
 func (t *Topology) CertificatesDirectory() string {
+	if t.Spec.Base != "" && t.MountsCertificates() {
+		return besideOwn
+	}
 	return cmp.Or(t.Spec.TLS.Directory, t.database().Certificates.Directory)
 }
 
@@ -73,10 +83,15 @@ func (t *Topology) canIssueCertificates() bool {
 	return len(t.database().Certificates.Issued) > 0 && t.Spec.Base == ""
 }
 
+// canAddCertificates reports whether the overlay could give certificates to the replicas of the user's own manifests.
+func canAddCertificates(t *Topology) bool {
+	return t.Spec.Base != "" && Spreads(t) && t.database().Certificates.Optional
+}
+
 // securityBuilt returns the values that spec.tls.mode may have in this topology.
 func (t *Topology) securityBuilt() []string {
 	switch {
-	case t.canIssueCertificates():
+	case t.canIssueCertificates(), canAddCertificates(t):
 		return []string{TLSBuiltin, TLSCertManager, TLSSecret, tlsDisabled}
 	case t.Spec.Base != "" && t.database().Topology.OwnBase:
 		return []string{TLSSecret, tlsDisabled}

@@ -79,6 +79,8 @@ func workloadRules() map[string]func(*schema) {
 		"spec.tls.mode":             enumRule("", tlsModes()),
 		"spec.tls.certificates":     enumRule("", certificateNeeds()),
 		"spec.tls.handOn":           enumRule(HandOnDisabled, handOnModes()),
+		"spec.tls.services[]":       label,
+		"spec.tls.files":            func(s *schema) { s.Required = []string{"ca", "cert", "key"} },
 		"spec.locality.zone":        enumRule(defaultZoneSource, zoneSources()),
 		"spec.dataChecks":           enumRule(DataChecksDisabled, dataCheckModes()),
 		"spec.spread":               enumRule(SpreadDisabled, spreadModes()),

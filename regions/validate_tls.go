@@ -1,15 +1,26 @@
 package regions
 
-import "regexp"
+import (
+	"fmt"
+	"regexp"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+)
 
 // security checks where the certificates come from, and what they are needed for.
 func (c checker) security() {
-	if mode := c.t.Spec.TLS.Mode; mode != "" {
+	switch mode := c.t.Spec.TLS.Mode; {
+	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.database().Certificates.Optional && !Spreads(c.t):
+		c.errorf("spec.tls.mode", codeNotSupportedYet, "write mode: "+tlsDisabled+" and spread: "+SpreadEnabled+" first, and apply that",
+			"with a base of your own, tls.mode %s needs replicas that have their names in the zone", mode)
+	case mode != "":
 		c.supported("spec.tls.mode", mode, tlsModes(), c.t.securityBuilt()...)
 	}
 	c.certificatesNeeded()
 	c.certificatesDirectory()
 	c.issuer()
+	ownTLSCheck{c}.files()
+	ownTLSCheck{c}.services()
 }
 
 // certificatesNeeded allows optional certificates only for databases whose replicas with certificates can talk to those without.
@@ -22,7 +33,10 @@ func (c checker) certificatesNeeded() {
 	case !c.t.Secure():
 		c.errorf(path, codeNotForProfile, "remove it, or write the mode in which the replicas get certificates",
 			"with tls.mode %s there are no certificates", tlsDisabled)
-	case !c.t.database().Certificates.Optional || c.t.Spec.Base != "":
+	case c.t.database().Certificates.Optional && c.t.Spec.Base != "" && !c.t.MountsCertificates():
+		c.errorf(path, codeNotForProfile, "remove it, or write mode: "+TLSBuiltin+" or "+TLSCertManager,
+			"with tls.mode %s, your own manifests say who needs a certificate", TLSSecret)
+	case !c.t.database().Certificates.Optional:
 		c.errorf(path, codeNotForProfile, "remove it", "replicas of this deployment with certificates and replicas without cannot talk "+
 			"to each other")
 	}
@@ -43,6 +57,46 @@ func (c checker) certificatesDirectory() {
 			"%q is not an absolute path of letters, digits, dots, hyphens and underscores", shorten(tls.Directory))
 	}
 }
+
+// ownTLSCheck checks what only a topology with a base says about certificates.
+type ownTLSCheck struct{ checker }
+
+func (c ownTLSCheck) files() {
+	const path = "spec.tls.files"
+	tls := c.t.Spec.TLS
+	switch {
+	case tls.Files == nil:
+	case tls.Mode != TLSSecret || c.t.Spec.Base == "" || len(c.t.database().Running.TLS.Client) == 0:
+		c.errorf(path, codeNotForProfile, "remove files", "files is only for tls.mode %s with a base of your own, and a database whose "+
+			"files may have any names", TLSSecret)
+	case tls.Directory != "":
+		c.errorf(path, codeNotForProfile, "remove directory", "files has whole paths, so directory would have no effect")
+	default:
+		for _, file := range [][2]string{{"ca", tls.Files.CA}, {"cert", tls.Files.Cert}, {"key", tls.Files.Key}} {
+			if !PlainPath(file[1]) {
+				c.errorf(path+"."+file[0], codeUnknownValue, "write where the container has that file, such as /etc/tls/tls.crt",
+					"%q is not an absolute path of letters, digits, dots, hyphens and underscores", shorten(file[1]))
+			}
+		}
+	}
+}
+
+func (c ownTLSCheck) services() {
+	const path = "spec.tls.services"
+	names := c.t.Spec.TLS.Services
+	if len(names) > 0 && c.t.Spec.Base == "" {
+		c.errorf(path, codeNotForProfile, "remove services", "services is only for a base of your own: otherwise quorate knows them")
+	}
+	for i, name := range names {
+		if len(validation.IsDNS1123Label(name)) > 0 {
+			c.errorf(fmt.Sprintf("%s[%d]", path, i), codeInvalidName, "write the name alone, without a namespace",
+				"%q is not the name of a Service", shorten(name))
+		}
+	}
+}
+
+// PlainPath reports whether a topology may name a file or a directory of a container by this path.
+func PlainPath(path string) bool { return directoryPattern.MatchString(path) }
 
 // issuer checks the issuer that cert-manager is to use.
 func (c checker) issuer() {

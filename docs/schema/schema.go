@@ -3,7 +3,8 @@ package schema
 
 import _ "embed" // the schema
 
-//go:generate go run quorate.dev/quorate/cmd/internal/schemagen topology.schema.json ../../regions/topology.go ../../regions/rollout.go
+//go:generate -command schemagen go run quorate.dev/quorate/cmd/internal/schemagen
+//go:generate schemagen topology.schema.json ../../regions/topology.go ../../regions/rollout.go ../../regions/tls.go
 //go:generate go run quorate.dev/quorate/cmd/internal/fieldsgen ../reference/topology.md
 
 // topology is the generated schema.

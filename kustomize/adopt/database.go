@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/kustomize/profiles"
+	"quorate.dev/quorate/regions"
 )
 
 // database is what the pod templates tell about the database.
@@ -13,9 +14,10 @@ type database struct {
 	advertised string // as spec.advertised
 	// certificates is their directory in the container. It is empty if the database runs without.
 	certificates string
-	container    string // empty if clusters or StatefulSets differ
-	image        string // likewise
-	model        string // how it counts its votes, as in survive.model; empty if that is not known
+	files        regions.TLSFiles // instead of that, if they may have any names
+	container    string           // empty if clusters or StatefulSets differ
+	image        string           // likewise
+	model        string           // how it counts its votes, as in survive.model; empty if that is not known
 	notes        []string
 	unknown      string // why its profile is generic
 	spreads      bool   // it is described as it is to be
@@ -58,6 +60,7 @@ func recognise(clusters []collected, sets []string, o Options) database {
 		db.unknown = "this is " + how.title + ", but " + cmp.Or(how.why, o.Unasked)
 	default:
 		db.profile, db.advertised, db.certificates = how.profile, how.advertised, how.certificates
+		db.files = how.files
 		return db
 	}
 	db.notes = append(db.notes, db.unknown+unchecked)

@@ -6,13 +6,15 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
 )
 
 // start says how a container starts a database that a profile knows. why says why the profile cannot be used all the same. The
 // zero value stands for any other container.
 type start struct {
 	profile, title, model, advertised, why string
-	certificates                           string // their directory in the container; empty if it runs without
+	certificates                           string           // their directory in the container; empty if it runs without
+	files                                  regions.TLSFiles // those of a client, if they may have any names
 }
 
 // mainContainer returns the database's container in a StatefulSet: the one that starts a known database, or the only one, or

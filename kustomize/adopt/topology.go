@@ -98,6 +98,9 @@ func writeNames(line func(string, ...any), db database) {
 func writeCertificates(line func(string, ...any), db database) {
 	switch {
 	case db.profile == "generic":
+	case db.files != regions.TLSFiles{}:
+		line("  # The replicas keep their certificates. quorate's commands run in the database's container and use these files there.")
+		line("  tls: {mode: secret, files: {ca: %s, cert: %s, key: %s}}", db.files.CA, db.files.Cert, db.files.Key)
 	case db.certificates == "" && db.facts().Certificates.Optional:
 		line("  tls: {mode: disabled} # as it runs now")
 	case db.certificates == "":

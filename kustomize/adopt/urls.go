@@ -26,12 +26,13 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 	case strings.ContainsAny(host, "$`() :,") || !strings.Contains(host, "{pod}"):
 		how.why = fmt.Sprintf("quorate could not read a name with that of the pod from %s=%s (make it one URL, such as "+
 			"http://$(POD_NAME).SERVICE:%d)", flags.Advertised[0], value, s.Known.Ports[flags.URLs[flags.Advertised[0]]])
-	case scheme != "http":
-		how.why = "its members have certificates"
 	case !ownAddress.MatchString(s.Variable(flags.ClientAddress)):
 		how.why = fmt.Sprintf("%s leads to other members, and quorate has to ask each one itself (remove that variable)", flags.ClientAddress)
 	default:
 		how.why = otherURLs(s, scheme, host)
+	}
+	if how.why == "" && s.Secure() {
+		how.files, how.why = clientFiles(s)
 	}
 	if how.why == "" {
 		how.advertised = pattern(host, c)

@@ -129,6 +129,8 @@ type Running struct {
 	ConfigFile string `yaml:"configFile" json:"-"`
 	// ChangesMembers is a regular expression that matches a script which adds or removes members.
 	ChangesMembers string `yaml:"changesMembers" json:"-"`
+	// TLS is set if every file with a certificate or a key has a flag of its own.
+	TLS TLSFlags `yaml:"tls" json:"-"`
 	// Spread says how that command has to change for spec.spread.
 	Spread Spread `yaml:"spread" json:"-"`
 }

@@ -55,6 +55,8 @@ type Site struct {
 	// Secure: the replicas' pods mount certificates. BringsCertificates: others than quorate issue them. KeepsCA: this cluster
 	// keeps the key that signs them.
 	Secure, BringsCertificates, KeepsCA bool
+	// OwnCertificates: they spread with certificates from the user's own manifests.
+	OwnCertificates bool
 	// CertificatesIssued are the files for each of which cert-manager fills a Secret.
 	CertificatesIssued []string
 	// CertificatesHandedOn: the pods mount other Secrets, which quorate fills from those of cert-manager.

@@ -4,12 +4,14 @@ import "quorate.dev/quorate/regions"
 
 // certificates adds what it takes to issue the replicas' certificates, and to see that the replicas show them.
 func (b *needs) certificates() {
+	if b.site.Secure || b.site.OwnCertificates {
+		b.here("to see which certificate a replica shows", core, "pods/portforward", "", "get", "create")
+	}
 	if !b.site.Secure {
 		return
 	}
 	name := regions.CertificatesName(b.site.Deployment)
 	b.here("the certificates of the replicas, without their keys", core, "configmaps", name, "create", "patch")
-	b.here("to see which certificate a replica shows", core, "pods/portforward", "", "get", "create")
 	if len(b.site.CertificatesIssued) > 0 && !b.site.CertificatesHandedOn {
 		const why = "whether cert-manager renews the issuer's authority by itself"
 		b.add(why, true, "cert-manager.io", "issuers", b.site.Namespace, "", "get")

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,7 @@ type own struct {
 	spread  bool
 	survive string
 	size    string // of the disks; empty: 1Gi
+	tls     string // the content of spec.tls; empty: there are no certificates
 }
 
 // ownBases is how the bases of these begin. Their overlays are rendered and built as those of users are.
@@ -39,6 +41,24 @@ var ownCommands = map[string]string{
 	"etcd-spread": `
           command: [/usr/local/bin/etcd]
           args: [--data-dir=/data]`,
+	"secure": `
+          command: [/usr/local/bin/etcd]
+          args:
+            - --name=$(POD)
+            - --listen-peer-urls=https://0.0.0.0:2380
+            - --advertise-client-urls=https://$(POD).peers.bank.svc.cluster.local:2379
+            - --initial-advertise-peer-urls=https://$(POD).peers.bank.svc.cluster.local:2380
+            - --peer-cert-file=/peer/tls.crt
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]`,
+	"secure-spread": `
+          command: [/usr/local/bin/etcd, --peer-cert-file=/peer/tls.crt]`,
+	"anywhere-spread": `
+          command: [/usr/local/bin/etcd, --peer-cert-file=/peer/tls.crt, --peer-skip-client-san-verification]`,
+	"allowed-spread": `
+          command: [/usr/local/bin/etcd, --peer-cert-file=/peer/tls.crt, --peer-cert-allowed-cn=another]`,
+	"probed-spread": `
+          command: [/usr/local/bin/etcd]
+          livenessProbe: {httpGet: {path: /health, port: 2379}}`,
 	"variables": `
           command: [/usr/local/bin/etcd]
           env:
@@ -128,12 +148,12 @@ spec:
   image: %s
   container: db
   survive: {%s}
-  tls: {mode: disabled}
+  tls: {%s}
   locality: {zone: none}
   dns: {zone: bank.example.com, authorities: ["10.0.0.53:53"]}
   rollout: {canary: {replicas: 1, soak: 2m}, soak: 30s, timeout: 5m}
   regions:
-`, w.profileName(), ownBases+base, more, w.image, w.own.survive)
+`, w.profileName(), ownBases+base, more, w.image, w.own.survive, cmp.Or(w.own.tls, "mode: disabled"))
 	for _, name := range slices.Sorted(maps.Keys(w.replicas)) {
 		text += fmt.Sprintf("    - {name: r-%s, clusters: [{name: %[1]s, replicas: %d, zones: [%[1]s-a, %[1]s-b, %[1]s-c]}]}\n", name,
 			w.replicas[name])

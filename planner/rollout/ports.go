@@ -150,6 +150,7 @@ type Ports struct {
 	Certificates Certificates
 	Files        CertificateFiles // nil: nobody can look into the replicas
 	HandingOn    HandingOn        // nil: no plan may hand on what cert-manager issued
+	Own          OwnCertificates  // nil: nobody can see those of a new member
 	Faults       Faults           // nil: no plan may have any
 	Removal      Removal          // nil: no plan may destroy anything
 	MemberLists  MemberLists      // nil: runs write no list of members

@@ -106,7 +106,7 @@ func (j joinStep) started(ctx context.Context) error {
 		return err
 	}
 	failures := newStartFailures(j.timeout(), j.Now)
-	return j.roster().until(ctx, max(j.timeout(), catchUp), func(_ context.Context, seen view, members regions.DatabaseMembers) error {
+	return j.roster().until(ctx, max(j.timeout(), catchUp), func(ctx context.Context, seen view, members regions.DatabaseMembers) error {
 		own := members.Of(id)
 		switch {
 		case len(own) == 0:
@@ -115,6 +115,9 @@ func (j joinStep) started(ctx context.Context) error {
 			return nil
 		}
 		if err := failures.judge(seen.states[id.Cluster], id); err != nil {
+			return err
+		}
+		if err := j.presentable(ctx, seen, false); err != nil {
 			return err
 		}
 		return notYet(id.String() + " to get the data of the database")
@@ -132,6 +135,9 @@ func (j joinStep) promote(ctx context.Context, seen view, members regions.Databa
 		return nil
 	case planner.Blocker(seen.states[id.Cluster], id, planner.ConditionRunning) != "":
 		return notYet(planner.Blocker(seen.states[id.Cluster], id, planner.ConditionRunning))
+	}
+	if err := j.presentable(ctx, seen, true); err != nil {
+		return err
 	}
 	if err := j.roster().change(ctx, seen, *j.Profile.Members.PostAdd, &id, own.IDs()[:1]); err != nil {
 		return err

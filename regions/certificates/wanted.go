@@ -48,6 +48,11 @@ func Names(t *regions.Topology, c regions.Cluster) []string {
 	for _, service := range []string{t.Metadata.Name, t.Metadata.Name + "-public"} {
 		out = append(out, Service(service, c)...)
 	}
+	for _, service := range t.Spec.TLS.Services {
+		for _, name := range Service(service, c) {
+			out = append(out, name, "*."+name) // clients of a headless one may name a pod
+		}
+	}
 	// The governing Service gives each pod a name of its own in the cluster.
 	return append(out, "*."+t.Metadata.Name+"."+c.Namespace+".svc."+c.DNSDomain())
 }

@@ -167,7 +167,12 @@ func (p Certificates) Shown(ctx context.Context, id regions.ReplicaID, state reg
 
 // ShownChain asks a replica for its certificates by a TLS handshake, through the API server.
 func (p Certificates) ShownChain(ctx context.Context, id regions.ReplicaID) ([]*x509.Certificate, error) {
-	port := p.Profile.Ports[p.Profile.Certificates.Port]
+	return p.shownAt(ctx, id, p.Profile.Certificates.Port)
+}
+
+// shownAt does that at the port of this name.
+func (p Certificates) shownAt(ctx context.Context, id regions.ReplicaID, name string) ([]*x509.Certificate, error) {
+	port := p.Profile.Ports[name]
 	conn, err := p.Dial(ctx, id, port)
 	if err != nil {
 		return nil, err

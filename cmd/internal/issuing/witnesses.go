@@ -157,8 +157,14 @@ func (p Certificates) Own(ctx context.Context, id regions.ReplicaID) planner.Own
 			out.File, _ = p.printedFile(ctx, id, f.File+".crt")
 		}
 	}
-	if chain, err := p.ShownChain(ctx, id); err == nil {
-		out.Shown = string(certificates.Encode(chain))
+	chain, err := p.ShownChain(ctx, id)
+	out.Shown = string(certificates.Encode(chain))
+	if port := p.Profile.Running.TLS.Callers.Port; port != "" {
+		peer, peerErr := p.shownAt(ctx, id, port)
+		out.Peer = string(certificates.Encode(peer))
+		if err = cmp.Or(err, peerErr); err != nil {
+			out.Unseen = err.Error()
+		}
 	}
 	return out
 }

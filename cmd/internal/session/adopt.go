@@ -132,6 +132,8 @@ func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, resul
 		return ""
 	case err != nil:
 		return "no command could be run in " + id.String() + " (" + err.Error() + "; it takes " + program + " there)"
+	case t.Spec.TLS.Files != nil:
+		return "a command with certificate " + t.Spec.TLS.Files.Cert + " of " + id.String() + " was refused (" + last + ")"
 	case t.Secure():
 		return "a command with the certificates in " + t.CertificatesDirectory() + " of " + id.String() + " was refused (" + last + ")"
 	}

@@ -27,8 +27,9 @@ func (d *Deployment) Site(c regions.Cluster) access.Site {
 		AsksZoneCopy: d.Topology.Spec.Locality.Zone == "podLabel",
 		Secure:       d.Topology.MountsCertificates(), BringsCertificates: d.Topology.BringsCertificates(),
 		CertificatesIssued: d.issuedByCertManager(), CertificatesHandedOn: regions.HandsOn(d.Topology),
-		KeepsCA: d.Topology.IssuesCertificates() && slices.Contains(d.Topology.CAClusters(), c.Name),
-		Inside:  inside, Others: others, Serves: !inside && len(d.Topology.NameServers()) == 0 || len(d.Topology.Updated()) > 0,
+		OwnCertificates: regions.Spreads(d.Topology) && d.Topology.Spec.TLS.Mode == regions.TLSSecret,
+		KeepsCA:         d.Topology.IssuesCertificates() && slices.Contains(d.Topology.CAClusters(), c.Name),
+		Inside:          inside, Others: others, Serves: !inside && len(d.Topology.NameServers()) == 0 || len(d.Topology.Updated()) > 0,
 		ListsMembers: d.Topology.RunsListMembers(), Leaves: c.Leaves,
 		Execs: hooks.Init != nil || hooks.ClusterID != nil || hooks.Gate != nil || hooks.Handover != nil,
 	}

@@ -143,6 +143,28 @@ running:
     needs: [--data-dir]
     # As in base/statefulset.yaml.
     unlessSet: [--heartbeat-interval=250, --election-timeout=2500]
+  tls:
+    # A member is a client of itself (embed/serve.go, registerGateway), so its own certificate mostly does for one.
+    client:
+      - {ca: ETCDCTL_CACERT, cert: ETCDCTL_CERT, key: ETCDCTL_KEY}
+      - {ca: --trusted-ca-file, cert: --client-cert-file, key: --client-key-file}
+      - {ca: --trusted-ca-file, cert: --cert-file, key: --key-file}
+    listeners:
+      client: {ca: --trusted-ca-file, cert: --cert-file, key: --key-file}
+      peer: {ca: --peer-trusted-ca-file, cert: --peer-cert-file, key: --peer-key-file}
+    others: [--client-cert-auth, --peer-client-cert-auth, --auto-tls, --peer-auto-tls]
+    # A wildcard counts only for the name that a reverse lookup of the caller's address gives, and no cluster knows those of another one;
+    # any other name counts if it leads to that address (client/pkg/transport/listener_tls.go, checkCertSAN).
+    callers:
+      port: peer
+      auto: --peer-auto-tls
+      cert: --peer-client-cert-file
+      anyAddress: [--peer-skip-client-san-verification, --experimental-peer-skip-client-san-verification]
+      users: --peer-cert-allowed-cn
+      names: --peer-cert-allowed-hostname
+    # Before, --peer-skip-client-san-verification has another name.
+    since: v3.6
+    probes: give the container --listen-metrics-urls=http://0.0.0.0:2381, and probe /readyz and /livez at that port
 
 # What `quorate client` runs (etcd.io, "Interacting with etcd").
 client:

@@ -8,6 +8,11 @@ metadata:
   name: {{scalar .Set}}
 spec:
   template:
+{{- if .Optional}}
+    metadata:
+      annotations:
+        quorate.dev/tls: optional
+{{- end}}
     spec:
       containers:
         - name: {{scalar .Container}}
@@ -26,7 +31,12 @@ spec:
             - name: ETCD_LISTEN_PEER_URLS
               value: {{scalar (print .Scheme "://" .Anywhere ":" .Ports.peer)}}
             - name: ETCD_LISTEN_CLIENT_URLS
+{{- if .Optional}}
+              # Clients with certificates and clients without, at one port.
+              value: {{scalar (print "https://" .Anywhere ":" .Ports.client ",http://" .Anywhere ":" .Ports.client)}}
+{{- else}}
               value: {{scalar (print .Scheme "://" .Anywhere ":" .Ports.client)}}
+{{- end}}
             # Whether a member without data joins, or ends with an error; one with data reads neither.
             - name: ETCD_INITIAL_CLUSTER
               valueFrom:
@@ -38,3 +48,32 @@ spec:
                 configMapKeyRef:
                   name: {{scalar .MemberList}}
                   key: state
+{{- if .MountedAt}}
+            - name: ETCD_CERT_FILE
+              value: {{.MountedAt}}/member.crt
+            - name: ETCD_KEY_FILE
+              value: {{.MountedAt}}/member.key
+            - name: ETCD_TRUSTED_CA_FILE
+              value: {{.MountedAt}}/ca.crt
+            - name: ETCD_CLIENT_CERT_AUTH
+              value: "true"
+            - name: ETCD_PEER_CERT_FILE
+              value: {{.MountedAt}}/member.crt
+            - name: ETCD_PEER_KEY_FILE
+              value: {{.MountedAt}}/member.key
+            - name: ETCD_PEER_TRUSTED_CA_FILE
+              value: {{.MountedAt}}/ca.crt
+            - name: ETCD_PEER_CLIENT_CERT_AUTH
+              value: "true"
+            # Who calls as a member must have a certificate with the members' own name. Its address would be looked
+            # up as well, which fails for wildcards and behind NAT (client/pkg/transport/listener_tls.go).
+            - name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION
+              value: "true"
+            - name: ETCD_PEER_CERT_ALLOWED_HOSTNAME
+              value: {{scalar (print "member." .DNSZone)}}
+          volumeMounts:
+            - name: {{scalar .Volume}}
+              mountPath: {{scalar .MountedAt}}
+              readOnly: true
+{{- template "certificates" .}}
+{{- end}}

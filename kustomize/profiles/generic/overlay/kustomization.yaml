@@ -8,6 +8,9 @@ resources:
 {{- if not .BaseHasNamespace}}
   - namespace.yaml
 {{- end}}
+{{- if .Issuer.Name}}
+  - certificates.yaml
+{{- end}}
 {{- if .Authority}}
   - authority
 {{- end}}

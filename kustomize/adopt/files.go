@@ -1,0 +1,21 @@
+package adopt
+
+import (
+	"fmt"
+
+	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
+)
+
+// clientFiles returns the files of a container with which a client is most likely let in, or why there are none.
+func clientFiles(s startup.Start) (files regions.TLSFiles, why string) {
+	all := s.Known.Running.TLS.Client
+	for _, by := range all {
+		files = regions.TLSFiles{CA: s.Given(by.CA), Cert: s.Given(by.Cert), Key: s.Given(by.Key)}
+		if regions.PlainPath(files.CA) && regions.PlainPath(files.Cert) && regions.PlainPath(files.Key) {
+			return files, ""
+		}
+	}
+	return regions.TLSFiles{}, fmt.Sprintf("quorate could not read with which files a client is let in (set %s, %s and %s in its "+
+		"container, to absolute paths that are the same in every pod)", all[0].CA, all[0].Cert, all[0].Key)
+}

@@ -1,0 +1,111 @@
+package startup
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// Secure reports whether a database whose members know one another by URLs does so by certificates.
+func (s Start) Secure() bool {
+	if len(s.Known.Running.Advertised) == 0 {
+		return false
+	}
+	url, _ := s.Setting(s.Known.Running.Advertised[0])
+	return strings.HasPrefix(url, "https://")
+}
+
+// Given returns the value of a flag, or of a variable if the name has no dashes. It is empty if there is none.
+func (s Start) Given(name string) string {
+	if !strings.HasPrefix(name, "-") {
+		return s.variables[name]
+	}
+	value, _ := s.Setting(name)
+	return value
+}
+
+// Turned reports whether a flag without a value is on, or its variable.
+func (s Start) Turned(flag string) bool {
+	on, _ := strconv.ParseBool(s.variables[s.variableFor(flag)])
+	return on || s.Command.On(flag)
+}
+
+// TLSFlags returns the flags about certificates that the command itself has.
+func (s Start) TLSFlags() []string {
+	how := s.Known.Running.TLS
+	all := slices.Concat(how.Others, how.Callers.AnyAddress, []string{how.Callers.Cert, how.Callers.Users, how.Callers.Names})
+	for _, port := range slices.Sorted(maps.Keys(how.Listeners)) {
+		all = append(all, how.Listeners[port].CA, how.Listeners[port].Cert, how.Listeners[port].Key)
+	}
+	return slices.DeleteFunc(all, func(flag string) bool {
+		return flag == "" || !slices.ContainsFunc(slices.Concat(s.calls...), func(word string) bool {
+			return word == flag || strings.HasPrefix(word, flag+"=")
+		})
+	})
+}
+
+// Uncertified returns the probes and hooks of the pods that ask the database's port for clients without a certificate from the
+// directory. client is the path of the program with which commands do that.
+func (p Pods) Uncertified(s Start, client, directory string) []string {
+	var out []string
+	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		handlers := handlersOf(c)
+		for _, name := range slices.Sorted(maps.Keys(handlers)) {
+			if h := handlers[name]; asksAt(c, h, s.Known.SeedPort) || runsClient(h, s.Known.SeedPort, client, directory) {
+				out = append(out, fmt.Sprintf("%s of container %s", name, c.Name))
+			}
+		}
+	}
+	return out
+}
+
+// handlersOf returns what the kubelet does with a container, by the name of its field.
+func handlersOf(c corev1.Container) map[string]corev1.ProbeHandler {
+	out := map[string]corev1.ProbeHandler{}
+	for name, probe := range map[string]*corev1.Probe{
+		"readinessProbe": c.ReadinessProbe, "livenessProbe": c.LivenessProbe, "startupProbe": c.StartupProbe,
+	} {
+		if probe != nil {
+			out[name] = probe.ProbeHandler
+		}
+	}
+	if c.Lifecycle == nil {
+		return out
+	}
+	for name, hook := range map[string]*corev1.LifecycleHandler{"postStart": c.Lifecycle.PostStart, "preStop": c.Lifecycle.PreStop} {
+		if hook != nil {
+			out[name] = corev1.ProbeHandler{Exec: hook.Exec, HTTPGet: hook.HTTPGet}
+		}
+	}
+	return out
+}
+
+// asksAt reports whether the kubelet itself sends a request to a port. It has no certificate to show, whatever the scheme.
+func asksAt(c corev1.Container, h corev1.ProbeHandler, port int) bool {
+	switch {
+	case h.GRPC != nil:
+		return int(h.GRPC.Port) == port
+	case h.HTTPGet == nil:
+		return false
+	case h.HTTPGet.Port.Type == intstr.Int:
+		return h.HTTPGet.Port.IntValue() == port
+	}
+	return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
+		return p.Name == h.HTTPGet.Port.StrVal && int(p.ContainerPort) == port
+	})
+}
+
+func runsClient(h corev1.ProbeHandler, port int, client, directory string) bool {
+	if h.Exec == nil {
+		return false
+	}
+	line := strings.Join(h.Exec.Command, " ")
+	asks := strings.Contains(line, path.Base(client)) || strings.Contains(line, ":"+strconv.Itoa(port))
+	return asks && !strings.Contains(line, directory)
+}

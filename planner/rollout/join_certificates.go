@@ -1,0 +1,32 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// OwnCertificates asks replicas for the certificates that they have from the user's own manifests.
+type OwnCertificates interface {
+	Own(ctx context.Context, id regions.ReplicaID) planner.OwnCertificate
+}
+
+// presentable looks at the certificates of a new member that runs. One that the others cannot call still follows the leader, whom it
+// calls itself, but two such members never find each other. A member that shows none yet is waited for only if it is about to vote.
+func (j joinStep) presentable(ctx context.Context, seen view, toVote bool) error {
+	state := seen.states[j.step.Cluster]
+	pod := planner.FindPod(state, j.target())
+	if j.Own == nil || pod == nil || !planner.ShowsOwnCertificates(j.Topology, state, *pod) {
+		return nil
+	}
+	own := j.Own.Own(ctx, pod.ID)
+	if why := planner.UnfitMember(j.Topology, state, *pod, own); why != "" {
+		return errors.New(why + ". It has no vote yet: mend the Secret there, and give the same command after a minute or two")
+	}
+	if toVote && own.Unseen != "" {
+		return notYet(pod.ID.String() + " to show its certificates: " + regions.OneLine(own.Unseen))
+	}
+	return nil
+}

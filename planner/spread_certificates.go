@@ -1,0 +1,153 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
+)
+
+// The overlay can give certificates to an etcd that runs from the user's own manifests, in the same two runs as with those of the profile.
+// What is refused here would keep a member from starting or from getting ready, or cut its clients off.
+
+// startIn reads how the pods of a template start a database whose certificates are named by flags.
+func startIn(c regions.Cluster, template map[string]any) (startup.Pods, startup.Start, bool) {
+	pods, err := startup.Of(template, "", c.Namespace, c.DNSDomain())
+	start, found := pods.Start()
+	return pods, start, err == nil && found && len(start.Known.Running.TLS.Listeners) > 0
+}
+
+// refuseOverOwn makes the checks of a cluster whose replicas have the user's own manifests, and their names by the overlay.
+func refuseOverOwn(pic *picture, d *draft, s *site) {
+	if !regions.Spreads(pic.Topology) {
+		return
+	}
+	for _, p := range s.pools {
+		pods, start, found := startIn(s.cluster, podTemplate(s.desiredSet(p.name)))
+		if !found || refuseOwnSecurity(pic, d, p) || !pic.Topology.MountsCertificates() {
+			continue
+		}
+		refuseTooEarly(pic, d, p)
+		refuseUnlistedServices(pic, d, p)
+		refuseTooOld(d, p, pods, start)
+		if flags := start.TLSFlags(); len(flags) > 0 {
+			d.refuse(Refusal{
+				Code: "certificates-in-base", Cluster: s.name,
+				Message: fmt.Sprintf("%s: StatefulSet %s has its own %s, beside those of tls.mode %s", s.name, p.name,
+					strings.Join(flags, ", "), pic.Topology.Spec.TLS.Mode),
+				Hint: "take them out of its command: the overlay sets them by variables",
+			})
+		}
+		refuseUncertified(pic, d, p, pods.Uncertified(start, pic.Profile.Client.Argv[0], pic.Topology.CertificatesDirectory()))
+	}
+}
+
+// refuseOwnSecurity refuses to change between certificates that the user's manifests bring and anything else, and reports whether it did.
+func refuseOwnSecurity(pic *picture, d *draft, p *pool) bool {
+	t := pic.Topology
+	wanted := t.Spec.TLS.Mode == regions.TLSSecret
+	if !pic.initialised || p.live == nil || !p.anyRuns(func(template map[string]any) bool {
+		_, start, found := startIn(p.site.cluster, template)
+		return found && wanted != (start.Secure() && !mountsCertificates(t, template))
+	}) {
+		return false
+	}
+	runs, hint := "have certificates from your own manifests", "write tls.mode: "+regions.TLSSecret+", as it was"
+	if wanted {
+		runs = "have no certificates from your own manifests"
+		hint = fmt.Sprintf("put tls back; replicas without any get them by tls: {mode: %s, certificates: %s}, or by mode %s",
+			regions.TLSBuiltin, regions.CertificatesOptional, regions.TLSCertManager)
+	}
+	d.refuse(Refusal{
+		Code: "security-changed", Cluster: p.site.name, Hint: hint,
+		Message: fmt.Sprintf("%s: the replicas of %s %s, and the topology has tls.mode %s: they cannot be changed one at a time",
+			p.site.name, d.plan.Deployment, runs, t.Spec.TLS.Mode),
+	})
+	return true
+}
+
+// refuseTooEarly refuses to change certificates in a run that also renames replicas or lets new ones in.
+func refuseTooEarly(pic *picture, d *draft, p *pool) {
+	wanted := securityOf(pic.Topology, podTemplate(p.site.desiredSet(p.name)))
+	if !pic.initialised || p.live == nil ||
+		!p.anyRuns(func(template map[string]any) bool { return securityOf(pic.Topology, template) != wanted }) {
+		return
+	}
+	why := "replicas are still to join"
+	if old := toRename(pic); len(old) > 0 {
+		why = replicaCount(len(old)) + " would get other names too"
+	} else if !grows(pic) && !slices.ContainsFunc(regions.Moving(pic.answers...), func(m regions.Move) bool {
+		return m.Kind == regions.MoveJoins
+	}) {
+		return
+	}
+	d.refuse(Refusal{
+		Code: "certificates-later", Cluster: p.site.name,
+		Message: fmt.Sprintf("%s: certificates change in runs of their own, and %s", p.site.name, why),
+		Hint:    "put tls back and run `quorate apply` to its end; then change tls alone",
+	})
+}
+
+// refuseTooOld refuses a version that does not know all the variables of the overlay, and whose members would refuse one another.
+func refuseTooOld(d *draft, p *pool, pods startup.Pods, start startup.Start) {
+	since := start.Known.Running.TLS.Since
+	for _, c := range pods.Spec.Containers {
+		if version := kustomize.VersionOf(c.Image); c.Name == start.Container && version != "" && isBefore(version, since) {
+			d.refuse(Refusal{
+				Code: "certificates-later", Cluster: p.site.name,
+				Message: fmt.Sprintf("%s: quorate gives certificates to %s from %s on, and this is %s", p.site.name,
+					start.Known.Running.Title, since, version),
+				Hint: "put tls back, and upgrade first",
+			})
+		}
+	}
+}
+
+// refuseUnlistedServices refuses certificates that would not hold for a name by which clients reach the replicas.
+func refuseUnlistedServices(pic *picture, d *draft, p *pool) {
+	listed := pic.Topology.Spec.TLS.Services
+	var missing []string
+	for _, object := range p.site.desired {
+		if ref := RefOf(object); ref.Is("Service") && !slices.Contains(listed, ref.Name) && leadsTo(object, p.site.desiredSet(p.name)) {
+			missing = append(missing, regions.InLine(ref.Name))
+		}
+	}
+	if len(missing) > 0 {
+		all := slices.Sorted(slices.Values(slices.Concat(listed, missing)))
+		d.refuse(Refusal{
+			Code: "certificate-names", Cluster: p.site.name,
+			Message: fmt.Sprintf("%s: the certificates would not hold for Service %s", p.site.name, strings.Join(missing, ", ")),
+			Hint:    "write into spec.tls: services: [" + strings.Join(all, ", ") + "]",
+		})
+	}
+}
+
+// leadsTo reports whether a Service selects the pods of a StatefulSet.
+func leadsTo(service, set map[string]any) bool {
+	spec, _ := service["spec"].(map[string]any)
+	selector, _ := spec["selector"].(map[string]any)
+	metadata, _ := podTemplate(set)["metadata"].(map[string]any)
+	labels, _ := metadata["labels"].(map[string]any)
+	return len(selector) > 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(selector)), func(key string) bool {
+		return !strings.Contains(key, "kubernetes.io/pod-") && selector[key] != labels[key] // the controller adds those
+	})
+}
+
+// refuseUncertified refuses probes that fail once certificates are required. While they are optional, it only says so.
+func refuseUncertified(pic *picture, d *draft, p *pool, probes []string) {
+	if len(probes) == 0 {
+		return
+	}
+	what := fmt.Sprintf("in StatefulSet %s, port %d is asked without a certificate by %s", p.name, pic.Profile.SeedPort,
+		regions.OneLine(strings.Join(probes, ", ")))
+	hint := pic.Profile.Running.TLS.Probes + "; a command may use the files in " + pic.Topology.CertificatesDirectory()
+	if regions.RequiresCertificates(pic.Topology) {
+		d.refuse(Refusal{Code: "probe-uncertified", Cluster: p.site.name, Message: p.site.name + ": " + what, Hint: hint})
+	} else {
+		d.note(p.site.name + ": " + what + ". Before certificates are required, " + hint)
+	}
+}
