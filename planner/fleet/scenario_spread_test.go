@@ -64,12 +64,11 @@ func (f *fleet) adopts(w wanted) {
 	f.must(f.prepare(w, "adopted"))
 }
 
-// neverWeaker has a run check after each step that whatever could fail before it still can. A member that has left counts until its
-// pod is gone.
+// neverWeaker has a run check after each step that whatever could fail before it still can.
 func (f *fleet) neverWeaker(c *command) *command {
 	before := c.plan.Promise.AtRest
 	c.on = func(e rollout.Event) {
-		if e.Type != rollout.EventStepDone || c.steps[e.Step].Traits().Removes {
+		if e.Type != rollout.EventStepDone {
 			return
 		}
 		now := f.exposure()

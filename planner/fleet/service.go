@@ -1,9 +1,9 @@
 package fleet
 
 import (
+	"slices"
 	"time"
 
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,9 +24,20 @@ func (f *Fleet) serve() {
 	f.service = &service{Fleet: f, known: -1, least: f.exposure()}
 }
 
-// exposure is what could really fail now: clusters that do not answer count as well.
+// exposure is what could really fail now: clusters that do not answer count as well, and members without a vote do not.
 func (f *Fleet) exposure() regions.Exposure {
-	return planner.ExposureUnder(f.rules, f.topology, f.states())
+	members := regions.MembersNow(f.topology, f.states(), regions.UnaskedStay)
+	members.Layout.Replication = regions.Kinds(f.rules)
+	members.Layout.Members = slices.DeleteFunc(members.Layout.Members, func(m regions.Member) bool {
+		own := f.database.roll.of(m.ID)
+		return own != nil && own.learner || own == nil && slices.ContainsFunc(f.database.roll, func(e *entry) bool { return e.replica == m.ID })
+	})
+	for _, e := range f.database.roll {
+		if e.leaving && f.database.lives(e) { // it votes until its copies have moved
+			delete(members.Down, e.replica)
+		}
+	}
+	return members.Exposure()
 }
 
 // count notes whether there is a quorum, if other replicas are down than at the last count.

@@ -1,0 +1,44 @@
+package fleet
+
+import (
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
+)
+
+// A region that is lost on the way costs the quorum only while it has most of the votes: a member that has left has none, although its
+// pod is still there. The same command ends the way.
+func TestLossWhileSpreading(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		way, lost, step string
+		outage          bool
+	}{
+		{"etcd 3 to 1+1+1", "r-east", "east/partition/bank-1", true},
+		{"etcd 3 to 1+1+1", "r-north", "west/join/bank-0", false},
+		{"etcd 3 to 1+1+1", "r-north", "east/shrink/bank-1", false},
+		{"nodes 5 to 3+3+3", "r-north", "remove", false},
+	} {
+		t.Run(c.way+" "+c.step, func(t *testing.T) {
+			t.Parallel()
+			w := ways()[c.way]
+			f := New(w.to.topology(t), assumed)
+			input := func(w wanted) planner.Input {
+				topology := w.topology(t)
+				return f.Observe(planner.Input{Topology: topology, Profile: w.loadProfile(t), Desired: desired(topology, f.opts)})
+			}
+			in := input(w.from)
+			if err := f.Bring(t.Context(), in, planner.Build(in)); err != nil {
+				t.Fatal(account(err))
+			}
+			in = input(w.to)
+			trial := Trial{Loss: certain(LossNamed(in.Topology, c.lost)), Step: c.step, Away: 10 * time.Minute}
+			outcome, err := f.Lose(t.Context(), in, planner.Build(in), trial, func(rollout.Event) {})
+			if err != nil || outcome.Stuck != "" || outcome.Outage > 0 != c.outage || len(f.Broken()) > 0 {
+				t.Errorf("it ends as %+v with %v, and breaks %q", outcome, err, f.Broken())
+			}
+		})
+	}
+}
