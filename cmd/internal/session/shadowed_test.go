@@ -35,10 +35,10 @@ func TestVariablesOfTheContainerStandInForFlags(t *testing.T) {
 		variables  []string
 		given, ran string
 	}{
-		"none":                          {nil, own + " get a", own + " get a"},
-		"the address":                   {[]string{"ETCDCTL_ENDPOINTS"}, own + " get a", "get a"},
-		"several":                       {[]string{"ETCDCTL_CERT", "ETCDCTL_DIAL_TIMEOUT"}, "--cert=a --cacert=b --dial-timeout=1s", "--cacert=b"},
-		"not for another one's address": {[]string{"ETCDCTL_ENDPOINTS"}, other + " get a", ""},
+		"none":        {nil, own + " get a", own + " get a"},
+		"the address": {[]string{"ETCDCTL_ENDPOINTS"}, own + " get a", "get a"},
+		"several":     {[]string{"ETCDCTL_CERT", "ETCDCTL_DIAL_TIMEOUT"}, "--cert=a --cacert=b --dial-timeout=1s", "--cacert=b"},
+		"another one": {[]string{"ETCDCTL_ENDPOINTS"}, other + " get a", ""},
 	} {
 		request := kube.ExecRequest{Argv: strings.Fields("etcdctl " + c.given)}
 		result, _, err := unshadowed(t.Context(), etcdctlWith(c.variables...), p.Shadowing, request)

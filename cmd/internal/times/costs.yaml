@@ -7,9 +7,10 @@ stages:
   - {stage: test-integration, share: 1180, took: 1143, processor: 2052, compiling: 909}
   - {stage: test-names, share: 120, took: 85, processor: 73, compiling: 6}
   - {stage: test-browser, share: 60, took: 61, processor: 56, compiling: 2}
-  - {stage: test-containers, share: 1750, took: 683, processor: 1342, compiling: 179}
+  - {stage: test-containers, share: 2050, took: 683, processor: 1342, compiling: 179}
 tests:
   - {test: cmd/internal/e2e/containers.TestStory, stage: test-containers, took: 565, processor: 1100, why: "the one life of a real etcd: certificates, an upgrade, a lost region, a lost leader, a cut network, a drill, and members that come and go, under a client that writes"}
+  - {test: cmd/internal/e2e/containers.TestSpread, stage: test-containers, took: 300, processor: 300, why: "a real etcd of others goes from one cluster to three regions under a client that writes, which is why most people come"}
   - {test: cmd/sandbox.TestContainers, stage: test-containers, took: 102, processor: 202, why: "whoever runs the demo with containers as root gets the machine back as it was"}
   - {test: cmd/internal/e2e/containers.TestNamesFollowPods, stage: test-containers, took: 186, processor: 185, why: "names follow pods inside real clusters, which is what quorate began with"}
   - {test: cmd/internal/e2e/containers.TestQuotaFullOfLiveData, stage: test-containers, took: 243, processor: 150, why: "a real etcd that is full of live data writes again by what the status says"}

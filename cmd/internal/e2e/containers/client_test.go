@@ -116,6 +116,12 @@ func (c *client) leaves() []phase {
 	if code := c.process.Wait(); code != 0 {
 		c.t.Fatalf("the client ended with %d:\n%s", code, c.process.Output())
 	}
+	return c.saw()
+}
+
+// saw reads the log of a client that has ended.
+func (c *client) saw() []phase {
+	c.t.Helper()
 	table := subprocess.Run(c.t, c.fleet.command("witness", "judge", c.log()))
 	c.t.Logf("what the client saw:\n%s%s", table.Stdout, table.Stderr)
 	var phases []phase

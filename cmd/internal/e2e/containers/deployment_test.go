@@ -2,6 +2,7 @@ package containers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,7 @@ type deployment struct {
 	fleet    *fleet
 	dir      string
 	state    string // of the machine on which quorate runs
+	topology string // the name of the file in dir; empty: topology.yaml
 	settings settings
 }
 
@@ -162,7 +164,7 @@ func (d *deployment) write(change func(*settings)) {
 	}
 }
 
-func (d *deployment) file() string { return filepath.Join(d.dir, "topology.yaml") }
+func (d *deployment) file() string { return filepath.Join(d.dir, cmp.Or(d.topology, "topology.yaml")) }
 
 // name is a replica's stable name.
 func (d *deployment) name(cluster string) string {

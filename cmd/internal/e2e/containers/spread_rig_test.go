@@ -1,0 +1,293 @@
+package containers
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/clientcmd/api"
+	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+)
+
+// form is a way in which others install an etcd: a file of testdata/adopt, its StatefulSet, and its Service for clients.
+type form struct{ manifests, set, service string }
+
+var published = form{manifests: "etcd.yaml", set: "etcd", service: "etcd-client"}
+
+// spreading is such an etcd on its way. Commands go to spread.yaml.
+type spreading struct {
+	*deployment
+	form
+	clients map[*client]string // the cluster of each
+}
+
+// install applies the manifests in the first cluster, and writes some data. That cluster has one node, and nothing is gained by waiting.
+func install(t *testing.T, namespace string, f form, replicas []int) *spreading {
+	t.Helper()
+	s := &spreading{deployment: newDeployment(t, namespace, 0), form: f, clients: map[*client]string{}}
+	assert.NilError(t, os.Remove(s.deployment.file()))
+	s.topology = "spread.yaml"
+	for i, n := range replicas {
+		s.settings.Clusters[i].Replicas = n
+	}
+	text, err := os.ReadFile(filepath.Join("..", "testdata", "adopt", f.manifests))
+	assert.NilError(t, err)
+	file := filepath.Join(t.TempDir(), f.manifests)
+	assert.NilError(t, os.WriteFile(file, []byte(strings.NewReplacer(
+		"kubernetes.io/hostname", "example.com/rack",
+		"initialDelaySeconds: 10", "initialDelaySeconds: 0", "periodSeconds: 5", "periodSeconds: 1",
+	).Replace(string(text))), 0o600))
+	s.kubectl("eu1", "create", "namespace", namespace)
+	s.kubectl("eu1", "apply", "-f", file)
+	s.kubectl("eu1", "rollout", "status", "statefulset/"+f.set, "--timeout", patience.String())
+	eventually(t, "all three are healthy", func() string {
+		r := s.fleet.kubectl(t, "eu1", s.inPod("endpoint", "health", "--cluster")...)
+		if said := r.Stdout + r.Stderr; strings.Count(said, " is healthy") != 3 {
+			return "they say: " + said
+		}
+		return ""
+	})
+	s.ask("eu1", "put", "before", liveValue(0))
+	return s
+}
+
+func (s *spreading) zone() string { return s.settings.Name + ".db.example.com" }
+
+func (s *spreading) kubectl(cluster string, args ...string) string {
+	s.t.Helper()
+	r := s.fleet.kubectl(s.t, cluster, append([]string{"-n", s.settings.Name}, args...)...)
+	assert.Equal(s.t, r.Code, 0, "kubectl %.200v in %s: %s", args, cluster, r.Stderr)
+	return r.Stdout
+}
+
+func (s *spreading) inPod(args ...string) []string {
+	return append([]string{"exec", "-n", s.settings.Name, s.set + "-0", "--", "/usr/local/bin/etcdctl"}, args...)
+}
+
+// ask runs etcdctl in the first member of a cluster.
+func (s *spreading) ask(cluster string, args ...string) string {
+	s.t.Helper()
+	return s.kubectl(cluster, s.inPod(args...)...)
+}
+
+// identity is the database's ID, and the peer URL of each member by its ID. All of them vote.
+func (s *spreading) identity(cluster string) (string, map[string]string) {
+	s.t.Helper()
+	var list struct {
+		Header struct {
+			ID json.Number `json:"cluster_id"`
+		}
+		Members []struct {
+			ID        json.Number
+			PeerURLs  []string
+			IsLearner bool
+		}
+	}
+	assert.NilError(s.t, json.Unmarshal([]byte(s.ask(cluster, "member", "list", "--write-out", "json")), &list))
+	members := map[string]string{}
+	for _, m := range list.Members {
+		members[m.ID.String()] = strings.Join(m.PeerURLs, ",")
+		assert.Check(s.t, !m.IsLearner, "%v does not vote", m.PeerURLs)
+	}
+	assert.Assert(s.t, list.Header.ID != "")
+	return list.Header.ID.String(), members
+}
+
+// containers are the ID of each replica's container and how often it was restarted, by cluster/pod.
+func (s *spreading) containers() map[string]string {
+	s.t.Helper()
+	out := map[string]string{}
+	for _, cluster := range clusterNames {
+		pods, err := s.fleet.clients[cluster].CoreV1().Pods(s.settings.Name).List(s.t.Context(), metav1.ListOptions{})
+		assert.NilError(s.t, err)
+		for _, pod := range pods.Items {
+			for _, c := range pod.Status.ContainerStatuses {
+				if strings.HasPrefix(pod.Name, s.set+"-") {
+					out[cluster+"/"+pod.Name] = fmt.Sprint(c.ContainerID, " ", c.RestartCount)
+				}
+			}
+		}
+	}
+	return out
+}
+
+// quorate runs it, and keeps what it said for whoever reads the test's log.
+func (s *spreading) quorate(args ...string) subprocess.Result {
+	s.t.Helper()
+	began := time.Now()
+	r := subprocess.Run(s.t, s.command(args...))
+	s.t.Logf("quorate %s ended with %d after %s:\n%s%s", args[0], r.Code, time.Since(began).Round(time.Second), r.Stdout, r.Stderr)
+	return r
+}
+
+// nameServer is the address of the place outside of all clusters at which the zone is answered.
+func (s *spreading) nameServer() string {
+	s.t.Helper()
+	s.fleet.must(s.t, "run", "--at", "client", "--", "true") // makes the place
+	var status struct {
+		Outside []struct{ Name, Address string }
+	}
+	assert.NilError(s.t, json.Unmarshal([]byte(s.fleet.must(s.t, "status", "--output", "json")), &status))
+	at := slices.IndexFunc(status.Outside, func(p struct{ Name, Address string }) bool { return p.Name == "client" })
+	return status.Outside[at].Address + ":53"
+}
+
+// isAdopted takes the etcd over, and starts the name server for where it is to go.
+func (s *spreading) isAdopted() {
+	s.t.Helper()
+	address := s.nameServer()
+	args := []string{
+		"adopt", "--kubeconfig", s.fleet.kubeconfig, "--namespace", s.settings.Name, "--zone", s.zone(), "--authority", address,
+		"--name", s.settings.Name, "--output-dir", s.dir, "--probe-image", "quorate.test/quorate:test", "--auto-approve",
+	}
+	for i, c := range s.settings.Clusters {
+		args = append(args, []string{"--cluster", "--into"}[min(i, 1)], fmt.Sprintf("%s=%[1]s@%s", c.Name, c.Region),
+			"--replicas", fmt.Sprintf("%s=%d", c.Name, c.Replicas))
+	}
+	adopt := exec.CommandContext(s.t.Context(), tools.quorate, args...)
+	adopt.Env = append(os.Environ(), "XDG_STATE_HOME="+s.state)
+	r := subprocess.Run(s.t, adopt)
+	s.t.Logf("quorate adopt:\n%s%s", r.Stdout, r.Stderr)
+	assert.Equal(s.t, r.Code, 0)
+	s.hurry(s.file(), "5m")
+	server := s.fleet.at(s.t, "client", append([]string{tools.quorate}, s.arguments("dns", "serve", "--listen", address)...)...)
+	s.t.Cleanup(func() { _ = server.Signal(syscall.SIGTERM); server.Wait() })
+	server.WaitFor(s.t, "", s.zone()+". at ")
+}
+
+// hurry writes into a topology that nothing is gained by waiting, and how long a step may take.
+func (s *spreading) hurry(file, timeout string) {
+	s.t.Helper()
+	text, err := os.ReadFile(file)
+	assert.NilError(s.t, err)
+	var topology map[string]any
+	assert.NilError(s.t, yaml.Unmarshal(text, &topology))
+	spec, _ := topology["spec"].(map[string]any)
+	spec["rollout"] = map[string]any{
+		"canary": map[string]any{"replicas": 1, "soak": "1s"}, "soak": "1s", "gateInterval": "1s", "timeout": timeout,
+	}
+	text, err = yaml.Marshal(topology)
+	assert.NilError(s.t, err)
+	assert.NilError(s.t, os.WriteFile(file, text, 0o600))
+}
+
+// getsNames has the DNS of every cluster forward the zone, until the test ends.
+func (s *spreading) getsNames() {
+	s.t.Helper()
+	s.narrated("dns", "stub", "--apply", "--auto-approve")
+	s.t.Cleanup(func() {
+		remove := exec.Command(tools.quorate, s.arguments("dns", "stub", "--remove", "--apply", "--auto-approve")...)
+		_, err := subprocess.Output(remove)
+		assert.Check(s.t, err)
+	})
+}
+
+// killedAfterUpdates runs `quorate apply` through a proxy before the first cluster. Once so many members were given new addresses, it kills
+// the run at the request with which it would restart a replica, and that request goes nowhere.
+func (s *spreading) killedAfterUpdates(n int) {
+	s.t.Helper()
+	config, err := clientcmd.LoadFromFile(s.fleet.kubeconfig)
+	assert.NilError(s.t, err)
+	forward := proxyTo(s.t, config, "eu1")
+	var mu sync.Mutex
+	updates := map[string]bool{} // by address: a command is sent again if a variable shadows one of its flags
+	var run *subprocess.Process
+	started := make(chan struct{})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		if argv := r.URL.Query()["command"]; slices.Contains(argv, "update") {
+			updates[argv[len(argv)-1]] = true
+		}
+		due := len(updates) >= n
+		mu.Unlock()
+		writes := r.Method == http.MethodDelete || r.Method != http.MethodGet && strings.Contains(r.URL.Path, "/statefulsets/")
+		if !writes || !due {
+			forward.ServeHTTP(w, r)
+			return
+		}
+		<-started
+		_ = run.Signal(syscall.SIGKILL) // it may have ended already
+		run.Wait()
+	}))
+	defer proxy.Close()
+	config.Clusters[config.Contexts["eu1"].Cluster] = &api.Cluster{Server: proxy.URL}
+	file := filepath.Join(s.t.TempDir(), "kubeconfig")
+	assert.NilError(s.t, clientcmd.WriteToFile(*config, file))
+	cmd := s.command("apply", "--auto-approve")
+	cmd.Args = append(cmd.Args, "--kubeconfig", file)
+	run = subprocess.Start(s.t, cmd)
+	close(started)
+	code := run.Wait()
+	s.t.Logf("quorate apply, until it was killed:\n%s", run.Output())
+	assert.Equal(s.t, code, -1)
+}
+
+// proxyTo passes requests on to the API server of a context, with its credentials.
+func proxyTo(t *testing.T, config *api.Config, context string) http.Handler {
+	t.Helper()
+	direct, err := clientcmd.NewNonInteractiveClientConfig(*config, context, nil, nil).ClientConfig()
+	assert.NilError(t, err)
+	direct.NextProtos = []string{"http/1.1"} // commands upgrade their connections
+	target, err := url.Parse(direct.Host)
+	assert.NilError(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.Transport, err = rest.TransportFor(direct)
+	assert.NilError(t, err)
+	return proxy
+}
+
+const witnessPod = "witness"
+
+// clientIn starts a client in a pod, which knows nothing but the name of the installation's Service.
+func (s *spreading) clientIn(cluster string) *client {
+	s.t.Helper()
+	dir, err := os.MkdirTemp(filepath.Dir(s.fleet.kubeconfig), "client-") // nodes see the sandbox's directory, and have a /tmp of their own
+	assert.NilError(s.t, err)
+	c := &client{deployment: s.deployment, dir: dir}
+	assert.NilError(s.t, os.WriteFile(c.log(), nil, 0o600))
+	logs := &corev1.HostPathVolumeSource{Path: dir, Type: new(corev1.HostPathDirectory)}
+	_, err = s.fleet.clients[cluster].CoreV1().Pods(s.settings.Name).Create(s.t.Context(), &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: witnessPod},
+		Spec: corev1.PodSpec{
+			RestartPolicy: corev1.RestartPolicyNever,
+			Volumes:       []corev1.Volume{{Name: "log", VolumeSource: corev1.VolumeSource{HostPath: logs}}},
+			Containers: []corev1.Container{{
+				Name: witnessPod, Image: "quorate.test/sandbox:test", Env: []corev1.EnvVar{{Name: "HOME", Value: "/tmp"}},
+				Args:         []string{"witness", "write", "--endpoints=http://" + s.service + ":2379", "--log", c.log(), "--pause=50ms"},
+				VolumeMounts: []corev1.VolumeMount{{Name: "log", MountPath: c.dir}},
+			}},
+		},
+	}, metav1.CreateOptions{})
+	assert.NilError(s.t, err)
+	s.kubectl(cluster, "wait", "--for", "condition=Ready", "pod/"+witnessPod, "--timeout", patience.String())
+	c.process = subprocess.Start(s.t, exec.CommandContext(s.t.Context(), tools.kubectl, "--kubeconfig", s.fleet.kubeconfig,
+		"--context", cluster, "logs", "--follow", "-n", s.settings.Name, witnessPod))
+	s.clients[c] = cluster
+	return c
+}
+
+// dismiss ends such a client, which reads everything back, and tells what it saw.
+func (s *spreading) dismiss(c *client) []phase {
+	s.t.Helper()
+	s.kubectl(s.clients[c], "delete", "pod", witnessPod)
+	return c.saw()
+}

@@ -1,0 +1,207 @@
+package containers
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/regions"
+)
+
+// TestSpread takes the etcd of etcd.io from one cluster to one member in each of three regions. It stops a region and changes the
+// clusters' DNS, so no other test runs beside it.
+func TestSpread(t *testing.T) { spreads(t, "etcd", published, 1, 1, 1) }
+
+// spreads is the whole way, with so many replicas in each cluster at its end.
+func spreads(t *testing.T, namespace string, f form, replicas ...int) {
+	t.Helper()
+	s := install(t, namespace, f, replicas)
+	id, members := s.identity("eu1")
+	c := s.clientIn("eu1")
+	c.begins("nothing happens")
+	c.writes(100)
+	recorded, before := podwatch.Record(t, s.fleet.clients, namespace), s.containers()
+
+	c.begins("taken over")
+	s.isAdopted()
+	s.isRehearsed()
+	s.stopsWithoutNames()
+	assert.DeepEqual(t, s.containers(), before)
+	_, unchanged := s.identity("eu1")
+	assert.DeepEqual(t, unchanged, members)
+
+	s.getsNames()
+	c.begins("spread")
+	s.isKilledBeforeARestart(members)
+	s.goesOnElsewhere()
+	c.writes(20)
+	holds(t, s.dismiss(c), "taken over", "spread")
+	recorded.Close()
+	s.restartedOnce(recorded)
+	s.isTheSame("eu1", id, members)
+	s.expectEmpty()
+
+	s.outlivesTheFirstRegion()
+	s.isTheSame("us1", id, members)
+}
+
+// stopsWithoutNames: the zone is answered, but the clusters' DNS does not know where.
+func (s *spreading) stopsWithoutNames() {
+	s.t.Helper()
+	s.hurry(s.file(), "15s")
+	r := s.quorate("apply", "--auto-approve")
+	entries := s.journals()
+	last := ""
+	for _, e := range entries {
+		if e.Step != "" {
+			last = e.Step
+		}
+	}
+	if r.Code == 0 || last != "reach" {
+		s.t.Fatalf("the run ended with %d at step %q, want that it fails at reach", r.Code, last)
+	}
+	s.hurry(s.file(), "5m")
+	s.mayLoseARegion(false)
+}
+
+// isRehearsed: the model goes the whole way, and the plan restarts each of the three once.
+func (s *spreading) isRehearsed() {
+	s.t.Helper()
+	s.narrated("rehearse", "--from", filepath.Join(s.dir, "topology.yaml"))
+	var restarted []string
+	for _, step := range s.plan().Steps {
+		for _, id := range step.Disrupts {
+			restarted = append(restarted, id.String())
+		}
+	}
+	slices.Sort(restarted)
+	assert.DeepEqual(s.t, restarted, s.founders())
+	s.mayLoseARegion(false)
+}
+
+// isKilledBeforeARestart leaves the worst that a run can: one member has its new name, and the others look for a second one under a name
+// that it does not run with yet.
+func (s *spreading) isKilledBeforeARestart(former map[string]string) {
+	s.t.Helper()
+	before := s.containers()
+	s.killedAfterUpdates(2)
+	readdressed, restarted := 0, 0
+	_, members := s.identity("eu1")
+	for member, address := range members {
+		if address != former[member] {
+			readdressed++
+		}
+	}
+	for replica, container := range s.containers() {
+		if container != before[replica] {
+			restarted++
+		}
+	}
+	if readdressed != 2 || restarted != 1 {
+		s.t.Fatalf("%d members have new addresses and %d were restarted, want 2 and 1: %v", readdressed, restarted, members)
+	}
+	s.mayLoseARegion(false)
+}
+
+// goesOnElsewhere ends the work on a machine that has no journal.
+func (s *spreading) goesOnElsewhere() {
+	s.t.Helper()
+	journals, err := filepath.Glob(filepath.Join(s.state, "quorate", s.settings.Name, "*.jsonl"))
+	assert.NilError(s.t, err)
+	s.state = s.t.TempDir()
+	s.narrated("unlock", strings.TrimSuffix(filepath.Base(slices.Max(journals)), ".jsonl"))
+	s.narrated("apply", "--auto-approve")
+	s.mayLoseARegion(true)
+}
+
+// mayLoseARegion asks `quorate status`.
+func (s *spreading) mayLoseARegion(want bool) {
+	s.t.Helper()
+	var status struct {
+		Sentence string
+		Exposure regions.Exposure
+	}
+	assert.NilError(s.t, json.Unmarshal([]byte(s.expect(0, "status", "--output", "json").Stdout), &status))
+	s.t.Log("status:", status.Sentence)
+	if got := status.Exposure.Survives[regions.FailureRegion]; got != want {
+		s.t.Errorf("status says that a region may be lost: %t, want %t", got, want)
+	}
+}
+
+// restartedOnce: each of the three had one new pod and each other member one pod, and no container that is left was started twice.
+func (s *spreading) restartedOnce(recorded *podwatch.Recorder) {
+	s.t.Helper()
+	want := map[string]int{"eu1/" + witnessPod: 1}
+	for _, replica := range s.declared() {
+		want[replica] = 1
+	}
+	for _, replica := range s.founders() {
+		want[replica] = 2
+	}
+	born := recorded.Born()
+	maps.DeleteFunc(born, func(pod string, _ int) bool { return strings.Contains(pod, "/quorate-") })
+	assert.Check(s.t, maps.Equal(born, want), "pods of each replica: %v, want %v", born, want)
+	for replica, container := range s.containers() {
+		assert.Check(s.t, strings.HasSuffix(container, " 0"), "%s: container and restarts: %s", replica, container)
+	}
+}
+
+// isTheSame: it is the same database with the data from before, its members are the declared replicas under their names in the zone, and
+// those that have stayed in the first cluster have their former IDs.
+func (s *spreading) isTheSame(askedIn, id string, former map[string]string) {
+	s.t.Helper()
+	now, members := s.identity(askedIn)
+	assert.Equal(s.t, now, id)
+	var got []string
+	for member, address := range members {
+		pod, rest, _ := strings.Cut(strings.TrimPrefix(address, "http://"), ".")
+		cluster, zone, _ := strings.Cut(rest, ".")
+		got = append(got, cluster+"/"+pod)
+		assert.Check(s.t, zone == s.zone()+":2380", "member %s is at %s", member, address)
+		assert.Check(s.t, strings.HasPrefix(former[member], "http://"+pod+".") == (cluster == "eu1"), "%s was %q", address, former[member])
+	}
+	slices.Sort(got)
+	assert.DeepEqual(s.t, got, s.declared())
+	assert.Equal(s.t, s.ask(askedIn, "get", "before", "--print-value-only"), liveValue(0)+"\n")
+}
+
+// outlivesTheFirstRegion stops it under a client in another one.
+func (s *spreading) outlivesTheFirstRegion() {
+	s.t.Helper()
+	s.ask("us1", "del", "--prefix", "/quorate/witness/") // the next client counts from 1 again
+	c := s.clientIn("us1")
+	c.begins("nothing happens")
+	c.writes(50)
+	c.begins("the first region is stopped")
+	s.fleet.must(s.t, "stop", "eu1")
+	s.t.Cleanup(func() { s.fleet.must(s.t, "start", "eu1") })
+	stopped := time.Now()
+	c.writes(100)
+	s.t.Logf("100 more writes took %s", time.Since(stopped).Round(time.Second))
+	holds(s.t, s.dismiss(c))
+}
+
+// founders are the replicas of the installation.
+func (s *spreading) founders() []string {
+	return []string{"eu1/" + s.set + "-0", "eu1/" + s.set + "-1", "eu1/" + s.set + "-2"}
+}
+
+// declared are the replicas at the end, sorted.
+func (s *spreading) declared() []string {
+	var out []string
+	for _, c := range s.settings.Clusters {
+		for ordinal := range c.Replicas {
+			out = append(out, fmt.Sprintf("%s/%s-%d", c.Name, s.set, ordinal))
+		}
+	}
+	slices.Sort(out)
+	return out
+}
