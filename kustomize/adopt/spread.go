@@ -129,8 +129,8 @@ func (w *way) change() startup.Change {
 		if i == 0 {
 			first = change
 		} else if !reflect.DeepEqual(first, change) {
-			w.refuse(c.Name, "the database's command differs from that in %s in more than names, seeds and place, and one component has to "+
-				"suit all: move what differs into variables", w.clusters[0].Name)
+			w.refuse(c.Name, "the database's command differs from that in %s in more than names, seeds and place, and one component "+
+				"has to suit all: move what differs into variables", w.clusters[0].Name)
 		}
 	}
 	return first
@@ -153,8 +153,8 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 		switch key, value, _ := strings.Cut(tier, "="); {
 		case key == "region" && value == c.Region:
 		case key == "region" && !strings.ContainsAny(value, "$`"):
-			w.refuse(c.Name, "the replicas say %s, and the database's rules may name that: call the region so, with --cluster %s=%s@%s", tier,
-				c.Name, c.Context, value)
+			w.refuse(c.Name, "the replicas say %s, and the database's rules may name that: call the region so, with --cluster "+
+				"%s=%s@%s", tier, c.Name, c.Context, value)
 		default:
 			w.note("%s: %s becomes region=%s, without %s: first take that out of the database's rules that name it; for a tier of zones, "+
 				"write locality: {zone: podLabel} in %s", c.Name, flag, c.Region, tier, SpreadFile)
@@ -193,7 +193,8 @@ func (w *way) component(change startup.Change) (map[string][]byte, error) {
 
 // explain returns the comment of the patch.
 func (w *way) explain(change startup.Change) string {
-	text := "# With spread, the overlay of each cluster sets variables with a replica's name in the zone, and with where it finds the others.\n"
+	text := "# With spread, the overlay of each cluster sets variables with a replica's name in the zone, and with where it finds the " +
+		"others.\n"
 	if change.Command != nil || change.Args != nil {
 		text += "# command, args: as in the base, without the flags that said this for one cluster. From now on, change flags here.\n"
 	}

@@ -91,15 +91,17 @@ func TestForms(t *testing.T) {
 		"the vendor's, insecure": {
 			moving(t, vendors, "--certs-dir /cockroach/cockroach-certs", "--insecure"), "cockroachdb", "{pod}.cockroachdb" + full, "3+3+3",
 		},
-		"Helm":      {moving(t, published+"helm.yaml", "replicas: 1", "replicas: 3"), "cockroachdb", "{pod}.bank-cockroachdb" + full, "3+3+3"},
+		"Helm": {moving(t, published+"helm.yaml", "replicas: 1", "replicas: 3"), "cockroachdb", "{pod}.bank-cockroachdb" + full,
+			"3+3+3"},
 		"etcd.io":   {moving(t, published+"etcd.yaml"), "etcd", "{pod}.etcd", "1+1+1"},
 		"variables": {moving(t, published+"etcd-variables.yaml"), "etcd", "{pod}.store-peers" + full, "1+1+1"},
 		"entry point": {
 			moving(t, published+"etcd-variables.yaml", "command: [/usr/local/bin/etcd]", ""), "etcd", "{pod}.store-peers" + full, "1+1+1",
 		},
 		"script": {moving(t, script, "replicas: 3", "replicas: 5"), "etcd", "{pod}.peers", "2+2+1"},
-		"ConfigMap": {moving(t, script, "        env: [{name: SERVICE", fromConfigMap, "--listen-peer-urls http://0.0.0.0:2380", "", "---\n",
-			"---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {ETCD_LISTEN_PEER_URLS: 'http://0.0.0.0:2380', "+
+		"ConfigMap": {moving(t, script, "        env: [{name: SERVICE", fromConfigMap, "--listen-peer-urls http://0.0.0.0:2380", "",
+			"---\n", "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, "+
+				"data: {ETCD_LISTEN_PEER_URLS: 'http://0.0.0.0:2380', "+
 				"ETCD_INITIAL_CLUSTER_STATE: new, ETCD_NAME: a}}\n---\n"), "etcd", "{pod}.peers", "1+1+1"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -197,6 +199,7 @@ func TestGenericEtcd(t *testing.T) {
 		m.refused(t, why)
 		m.Into = nil
 		a := adopts(t, m.from, m.Options)
-		assert.Check(t, a.topology.Spec.Profile == "generic" && a.topology.Spec.Survive.Model == regions.ModelQuorumGroup && a.says(why), why)
+		assert.Check(t, a.topology.Spec.Profile == "generic" && a.topology.Spec.Survive.Model == regions.ModelQuorumGroup &&
+			a.says(why), why)
 	}
 }

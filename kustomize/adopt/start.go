@@ -74,7 +74,8 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 	}
 	if len(flags.URLs) > 0 {
 		if where := changesMembers(known, c, set); where != "" {
-			return because("%s adds or removes members by itself, behind quorate's back (take that out first, in an update of its own)", where)
+			return because("%s adds or removes members by itself, behind quorate's back (take that out first, in an update of its "+
+				"own)", where)
 		}
 		return readURLs(how, started, c.Cluster)
 	}

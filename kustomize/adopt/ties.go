@@ -23,8 +23,8 @@ func (w *way) checkOld() {
 		w.checkVolumes(c, set)
 		w.checkServices(c)
 		if slices.ContainsFunc(items(w.container(c), "env"), func(e map[string]any) bool { return text(e, "name") == "QUORATE_POD" }) {
-			w.refuse(c.Name, "StatefulSet %s has its names from quorate already: go on with `quorate apply` of the topology that gave them, "+
-				"and add clusters there", w.set)
+			w.refuse(c.Name, "StatefulSet %s has its names from quorate already: go on with `quorate apply` of the topology that gave "+
+				"them, and add clusters there", w.set)
 		}
 		if ordered(set) && c.sizes[w.set] > 1 {
 			w.note("%s: podManagementPolicy OrderedReady cannot be changed there: after an outage each replica starts only once the one "+
@@ -65,12 +65,12 @@ func (w *way) checkNeeded(c collected, needed references) {
 			live := named(c.Objects, of.kind, name)
 			switch lacks := func(other collected) bool { return named(other.objects, of.kind, name) == nil }; {
 			case len(owners(live)) > 0:
-				w.refuse(c.Name, `%s %s still belongs to %s, so the new clusters would lack it; once that has let go: kubectl --context %s -n %s `+
-					`patch %s %s --type merge -p '{"metadata":{"ownerReferences":null}}'`, of.kind, name, strings.Join(owners(live), ", "),
-					c.Context, c.Namespace, strings.ToLower(of.kind), name)
+				w.refuse(c.Name, "%s %s still belongs to %s, so the new clusters would lack it; once that has let go: "+
+					`kubectl --context %s -n %s patch %s %s --type merge -p '{"metadata":{"ownerReferences":null}}'`,
+					of.kind, name, strings.Join(owners(live), ", "), c.Context, c.Namespace, strings.ToLower(of.kind), name)
 			case of.kind == "Service" && !c.selects(fields(live, "spec", "selector")):
-				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods, and the zone has their addresses from it: "+
-					"make a headless one of that name, with the StatefulSet's selector", name)
+				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods, and the zone has their addresses "+
+					"from it: make a headless one of that name, with the StatefulSet's selector", name)
 			case slices.ContainsFunc(w.clusters[:w.old], lacks) && name != "kube-root-ca.crt":
 				w.note("%s %s is not in the base for all clusters: the new ones need it from a component of their own in %s", of.kind, name,
 					SpreadFile)
@@ -195,7 +195,7 @@ func (w *way) checkNodes(c *collected, set map[string]any) {
 		fits, err := wanted.Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}})
 		return fits && err == nil
 	}) {
-		w.note("%s has no node that fits the pods' nodeSelector and nodeAffinity: label some first, or change these by a patch in %s", c.Name,
-			SpreadFile)
+		w.note("%s has no node that fits the pods' nodeSelector and nodeAffinity: label some first, or change these by a patch in %s",
+			c.Name, SpreadFile)
 	}
 }

@@ -40,7 +40,8 @@ func TestImmutableFields(t *testing.T) {
 		assert.Equal(t, [2]any{spec["podManagementPolicy"], claim["storageClassName"]}, want, cluster)
 		assert.Equal(t, spec["serviceName"], "peers")
 		assert.DeepEqual(t, spec["selector"], map[string]any{"matchLabels": map[string]any{"app": "etcd"}})
-		assert.Equal(t, specOf(a.object(cluster, "Service"))["publishNotReadyAddresses"], nil, "clients would find members that are not ready")
+		assert.Equal(t, specOf(a.object(cluster, "Service"))["publishNotReadyAddresses"], nil,
+			"clients would find members that are not ready")
 	}
 }
 

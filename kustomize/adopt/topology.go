@@ -114,7 +114,8 @@ func writeCertificates(line func(string, ...any), db database) {
 
 func writeZone(line func(string, ...any), db database, o Options) {
 	if db.spreads {
-		line("  # The replicas know each other as <pod>.<cluster>.<zone>, so the DNS of every cluster must find this zone: quorate dns stub.")
+		line("  # The replicas know each other as <pod>.<cluster>.<zone>, so the DNS of every cluster must find this zone: quorate " +
+			"dns stub.")
 	} else {
 		line("  # The replicas keep the names by which they know each other. In this zone each gets a second one, <pod>.<cluster>.<zone>,")
 		line("  # for clients; quorate also uses it to check that a replica is back before it continues with the next one.")

@@ -16,7 +16,8 @@ import (
 func readURLs(how start, s startup.Start, c Cluster) start {
 	flags := s.Known.Running
 	if _, has := s.Setting(flags.ConfigFile); has {
-		how.why = fmt.Sprintf("its settings are in a file, which quorate does not read (give them as flags in place of %s)", flags.ConfigFile)
+		how.why = fmt.Sprintf("its settings are in a file, which quorate does not read (give them as flags in place of %s)",
+			flags.ConfigFile)
 		return how
 	}
 	value, _ := s.Setting(flags.Advertised[0])
@@ -27,7 +28,8 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 		how.why = fmt.Sprintf("quorate could not read a name with that of the pod from %s=%s (make it one URL, such as "+
 			"http://$(POD_NAME).SERVICE:%d)", flags.Advertised[0], value, s.Known.Ports[flags.URLs[flags.Advertised[0]]])
 	case !ownAddress.MatchString(s.Variable(flags.ClientAddress)):
-		how.why = fmt.Sprintf("%s leads to other members, and quorate has to ask each one itself (remove that variable)", flags.ClientAddress)
+		how.why = fmt.Sprintf("%s leads to other members, and quorate has to ask each one itself (remove that variable)",
+			flags.ClientAddress)
 	default:
 		how.why = otherURLs(s, scheme, host)
 	}

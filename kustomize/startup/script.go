@@ -46,7 +46,8 @@ func (c *Change) script(s Start, script string, known variables, with []string) 
 	return script
 }
 
-// written returns one text for each word of a call: what a shell makes of it, if that is one word or begins with a flag that is written there.
+// written returns one text for each word of a call: what a shell makes of it, if that is one word or begins with a flag that is
+// written there.
 func (s Start) written(script string, call *syntax.CallExpr, known variables) Command {
 	out := make(Command, len(call.Args))
 	for i, word := range call.Args {

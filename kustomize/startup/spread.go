@@ -89,7 +89,8 @@ func (c *Change) suit(s Start) []string {
 	for _, argument := range all {
 		flag, value, _ := strings.Cut(argument, "=")
 		if _, set := s.Setting(flag); set {
-			c.Doubts = append(c.Doubts, fmt.Sprintf("it keeps its own %s; between regions quorate would use %s", flag, strings.Join(all, " ")))
+			c.Doubts = append(c.Doubts, fmt.Sprintf("it keeps its own %s; between regions quorate would use %s", flag,
+				strings.Join(all, " ")))
 			return nil
 		}
 		added = append(added, corev1.EnvVar{Name: s.variableFor(flag), Value: value})
@@ -166,9 +167,12 @@ func (c *Change) waits(p Pods, is corev1.Container) {
 			if len(command) == 0 || !looksUp.MatchString(path.Base(command[0])) {
 				continue
 			}
-			if slices.ContainsFunc(command, func(w string) bool { return strings.Contains(w, "."+p.Service) && !strings.Contains(w, "{pod}") }) {
-				c.problem("looks for other replicas of its own cluster (%s in container %s), and would wait for ever in one that has fewer: "+
-					"take that out", command[0], container.Name)
+			other := func(word string) bool {
+				return strings.Contains(word, "."+p.Service) && !strings.Contains(word, "{pod}")
+			}
+			if slices.ContainsFunc(command, other) {
+				c.problem("looks for other replicas of its own cluster (%s in container %s), and would wait for ever in one that has "+
+					"fewer: take that out", command[0], container.Name)
 			}
 		}
 	}

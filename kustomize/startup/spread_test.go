@@ -29,15 +29,16 @@ func TestSpreadScripts(t *testing.T) {
 	for script, want := range map[string]string{
 		"exec cockroach start --join a,b --cache=1  --advertise-host $(hostname -f) # why": "exec cockroach start --cache=1  " +
 			strings.ReplaceAll(with, " ", "  ") + " # why",
-		`cockroach start "--join=a b" '--locality' "region=ä" --cluster-name='--join' &`: "cockroach start --cluster-name='--join' " + with + " &",
+		`cockroach start "--join=a b" '--locality' "region=ä" --cluster-name='--join' &`: "cockroach start " +
+			"--cluster-name='--join' " + with + " &",
 		"echo 'é'\ncockroach start \\\n  --join=a \\\n  --cache 1\necho end\n": "echo 'é'\ncockroach start \\\n  --cache 1 \\\n  " +
 			strings.ReplaceAll(with, " ", " \\\n  ") + "\necho end\n",
 		"cockroach start --join=$$(cat /peers) --advertise-host=$(POD).db --pid=$$$$": "cockroach start --pid=$$$$ " + with,
 		"cockroach start 2>&1 --join a | tee log":                                     "cockroach start 2>&1  " + with + " | tee log",
 		"P='a b'; cockroach start --join=$P --cache=1":                                "P='a b'; cockroach start --cache=1 " + with,
 		"mkdir -p /run/etcd; etcd --version; if [ -e /d ]; then exec etcd -name $(POD) --data-dir /d; fi\n" +
-			"etcd --initial-cluster $(peers) --data-dir=/d --initial-cluster-token t": "mkdir -p /run/etcd; etcd --version; if [ -e /d ]; " +
-			"then exec etcd --data-dir /d; fi\netcd --data-dir=/d --initial-cluster-token t",
+			"etcd --initial-cluster $(peers) --data-dir=/d --initial-cluster-token t": "mkdir -p /run/etcd; etcd --version; " +
+			"if [ -e /d ]; then exec etcd --data-dir /d; fi\netcd --data-dir=/d --initial-cluster-token t",
 	} {
 		change := changeOf(t, shell(script), nil)
 		assert.Check(t, len(change.Problems)+len(change.Doubts) == 0, "%s: %q %q", script, change.Problems, change.Doubts)
@@ -55,7 +56,8 @@ func TestSpreadArguments(t *testing.T) {
 	assert.Equal(t, len(change.Added), 2)
 
 	// etcd exits if its heartbeat is more than a fifth of its election timeout.
-	change = changeOf(t, nil, map[string]any{"ETCD_INITIAL_ADVERTISE_PEER_URLS": "a", "ETCD_DATA_DIR": "/d", "ETCD_ELECTION_TIMEOUT": "1000"})
+	change = changeOf(t, nil, map[string]any{"ETCD_INITIAL_ADVERTISE_PEER_URLS": "a", "ETCD_DATA_DIR": "/d",
+		"ETCD_ELECTION_TIMEOUT": "1000"})
 	assert.DeepEqual(t, change.Removed, []string{"ETCD_INITIAL_ADVERTISE_PEER_URLS"})
 	assert.Assert(t, change.Added == nil && change.Problems == nil && len(change.Doubts) == 1, "%#v", change)
 }

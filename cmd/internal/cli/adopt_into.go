@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/netcheck"
+	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/kustomize/adopt"
 )
 
@@ -27,7 +28,8 @@ type spreading struct {
 
 func (o *spreading) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringArrayVar(&o.into, "into", nil, "a cluster into which the database is to spread, as `NAME=CONTEXT@REGION`; repeat it for each")
+	flags.StringArrayVar(&o.into, "into", nil, "a cluster into which the database is to spread, as `NAME=CONTEXT@REGION`; repeat it "+
+		"for each")
 	flags.StringArrayVar(&o.replicas, "replicas", nil, "with --into: how many replicas a cluster is to have, as `CLUSTER=N` (default: so "+
 		"that a region may fail)")
 	flags.StringVar(&o.probe.Image, "probe-image", "", "with --into: check the network from a short-lived pod in every cluster, with this "+
@@ -74,7 +76,7 @@ func (a adoptCmd) probe(ctx context.Context, o adoption, clusters []adopt.Cluste
 			"can only be tried from a pod in each (nothing was written or changed)")), "name an image of quorate that all clusters can "+
 			"pull; or, to go on without that check, pass --skip-probe")
 	}
-	return a.session.ProbeBetween(ctx, clusters, result.Files[adopt.SpreadFile], o.probe)
+	return session.ProbeBetween(ctx, a.session, clusters, result.Files[adopt.SpreadFile], o.probe)
 }
 
 // sayTheWay names the commands that follow.

@@ -23,7 +23,7 @@ import (
 // FindExisting reads which objects the clusters' namespaces contain, in all clusters at once. An error names every cluster
 // that gave no answer.
 func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) error {
-	return s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
+	return askEach(s, clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
 		there, err := opened.Existing(ctx, c.Namespace)
 		c.Objects, c.Pods, c.NodeZones, c.Domain = there.Objects, there.Pods, there.Zones, clusterDomain(ctx, opened)
 		return err
@@ -31,7 +31,7 @@ func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) er
 }
 
 // openAll connects to clusters that no topology names yet.
-func (s *Session) openAll(clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
+func openAll(s *Session, clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
 	contexts := map[string]string{}
 	for _, c := range clusters {
 		contexts[c.Name] = c.Context
@@ -44,8 +44,8 @@ func (s *Session) openAll(clusters []adopt.Cluster) (map[string]*kube.Cluster, e
 }
 
 // askEach asks all of them at once, and reports their errors together.
-func (s *Session) askEach(clusters []adopt.Cluster, ask func(*adopt.Cluster, *kube.Cluster) error) error {
-	opened, err := s.openAll(clusters)
+func askEach(s *Session, clusters []adopt.Cluster, ask func(*adopt.Cluster, *kube.Cluster) error) error {
+	opened, err := openAll(s, clusters)
 	if err != nil {
 		return err
 	}
@@ -84,18 +84,24 @@ func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topolog
 		return ""
 	}
 	id := readyReplica(clusters[0], t.Pools(t.OrderedClusters()[0])[0])
-	opened, err := s.openAll(clusters[:1])
+	opened, err := openAll(s, clusters[:1])
 	if err != nil {
 		return ""
 	}
+	return tryHooks(ctx, opened[id.Cluster].Exec, t, profile, id)
+}
+
+// tryHooks runs commands of the profile that only read in a replica, and says why one failed.
+func tryHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile kustomize.Profile, id regions.ReplicaID) string {
+	cluster, _ := t.ClusterByName(id.Cluster)
 	hooks := []*kustomize.Hook{profile.Hooks.ClusterID}
 	if t.ListsMembers() && profile.Hooks.Serves != nil { // its ID is told to anybody, its data only to those who need not log in
 		hooks = append(hooks, profile.Hooks.Serves)
 	}
 	for _, hook := range hooks {
 		ctx, cancel := context.WithTimeout(ctx, profile.Hooks.ClusterID.TimeoutDuration())
-		result, _, err := unshadowed(ctx, opened[id.Cluster].Exec, profile.Shadowing, kube.ExecRequest{
-			Namespace: clusters[0].Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
+		result, _, err := unshadowed(ctx, exec, profile.Shadowing, kube.ExecRequest{
+			Namespace: cluster.Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
 			Argv: hook.Command(planner.Host(t, id), profile.SeedPort),
 		})
 		cancel()

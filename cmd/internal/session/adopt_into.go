@@ -17,8 +17,8 @@ import (
 )
 
 // FindRoom reads what the clusters offer to a database that is to spread over them, and refuses those whose pods have the same addresses.
-func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error {
-	err := s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
+func FindRoom(ctx context.Context, s *Session, clusters []adopt.Cluster) error {
+	err := askEach(s, clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
 		if c.Offers, err = opened.ReadResources(ctx, c.Namespace, time.Now); err == nil {
 			c.Policies, err = opened.NetworkPolicies(ctx, c.Namespace)
 		}
@@ -34,17 +34,17 @@ func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error 
 			fmt.Fprintf(s.Narration, "warning: you may not list the nodes of %s, so its range of pod addresses is not compared\n", c.Name)
 		}
 	}
-	return s.judgeNetwork(sites, "pod-addresses")
+	return judgeNetwork(s, sites, "pod-addresses")
 }
 
 // ProbeBetween starts a pod in every cluster of a topology that is not written yet, lets each connect to the others at the database's
 // ports, and removes them again.
-func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
+func ProbeBetween(ctx context.Context, s *Session, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
 	t, problems := regions.Parse(topology, adopt.SpreadFile)
 	if errs := problems.Errors(); len(errs) > 0 {
 		return errs
 	}
-	opened, err := s.openAll(clusters)
+	opened, err := openAll(s, clusters)
 	if err != nil {
 		return err
 	}
@@ -65,11 +65,11 @@ func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, to
 	if err := network.Check(ctx, o, observed, sites); err != nil {
 		return err
 	}
-	return s.judgeNetwork(sites, "network")
+	return judgeNetwork(s, sites, "network")
 }
 
 // judgeNetwork refuses what failed, and tells the other findings of one check.
-func (s *Session) judgeNetwork(sites []preflight.Site, check string) error {
+func judgeNetwork(s *Session, sites []preflight.Site, check string) error {
 	found := preflight.JudgeNetwork(sites)
 	if preflight.Worst(found) == preflight.Failed {
 		return failure.Advise(failure.Unsafe(errors.New(failures("the pods of these clusters must reach one another by their addresses "+
