@@ -13,7 +13,10 @@ func TestEveryKindIsRun(t *testing.T) {
 	t.Parallel()
 	none := []planner.Kind{planner.KindDNS, planner.KindApprove}
 	x := &execution{Work: Work{Profile: kustomize.Profile{
-		Hooks:   kustomize.Hooks{ClusterID: &kustomize.Hook{}, Replication: &kustomize.Replication{}, Who: &kustomize.Hook{}},
+		Hooks: kustomize.Hooks{
+			ClusterID: &kustomize.Hook{}, Replication: &kustomize.Replication{}, Who: &kustomize.Hook{},
+			Gate: &kustomize.Gate{}, Space: &kustomize.Space{}, Placement: &kustomize.Placement{},
+		},
 		Members: kustomize.Members{List: &kustomize.MemberTable{}},
 		Upgrade: kustomize.Upgrade{Finalization: &kustomize.Finalization{}},
 	}}}
