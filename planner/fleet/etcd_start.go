@@ -89,7 +89,9 @@ func (d *etcd) found(founders []regions.ReplicaID, scheme string) {
 	}
 	d.roll, d.founders, d.destroyed, d.sought = nil, founders, false, map[regions.ReplicaID]string{}
 	for _, id := range founders {
-		d.roll = append(d.roll, &entry{id: founderID(id), replica: id, founder: true, host: d.network.hostOf(id), name: regions.MemberName(id)})
+		d.roll = append(d.roll, &entry{
+			id: founderID(id), replica: id, founder: true, host: d.network.hostOf(id), name: regions.MemberName(id),
+		})
 		d.sought[id] = scheme
 	}
 }

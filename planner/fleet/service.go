@@ -30,7 +30,8 @@ func (f *Fleet) exposure() regions.Exposure {
 	members.Layout.Replication = regions.Kinds(f.rules)
 	members.Layout.Members = slices.DeleteFunc(members.Layout.Members, func(m regions.Member) bool {
 		own := f.database.roll.of(m.ID)
-		return own != nil && own.learner || own == nil && slices.ContainsFunc(f.database.roll, func(e *entry) bool { return e.replica == m.ID })
+		return own != nil && own.learner ||
+			own == nil && slices.ContainsFunc(f.database.roll, func(e *entry) bool { return e.replica == m.ID })
 	})
 	for _, e := range f.database.roll {
 		if e.leaving && f.database.lives(e) { // it votes until its copies have moved

@@ -4,7 +4,7 @@ stages:
   - {stage: test-unit, share: 350, took: 457, processor: 847, compiling: 507}
   - {stage: generate-check, share: 0, took: 8, processor: 10, compiling: 6}
   - {stage: test-lock, share: 0, took: 23, processor: 22, compiling: 0}
-  - {stage: test-integration, share: 1180, took: 1143, processor: 2052, compiling: 909}
+  - {stage: test-integration, share: 1200, took: 1143, processor: 2052, compiling: 909}
   - {stage: test-names, share: 120, took: 85, processor: 73, compiling: 6}
   - {stage: test-browser, share: 60, took: 61, processor: 56, compiling: 2}
   - {stage: test-containers, share: 2050, took: 683, processor: 1342, compiling: 179}
