@@ -38,8 +38,10 @@ func refuseFormerNames(pic *picture, d *draft) {
 			continue
 		}
 		name := p.nameIn(pic, p.site)
-		if name == "" || name == HostNow(t, p.site.state, p.id(0)) {
-			continue
+		if name == "" || !slices.ContainsFunc(advertisedNow(t, p.site.state), func(a advertised) bool {
+			return a.id == p.id(0) && len(a.addresses) == 1 && a.addresses[0].Host != name
+		}) {
+			continue // it is not known to run under another name
 		}
 		shares := func(s *site) bool { return s != p.site && len(s.state.Pods) > 0 && p.nameIn(pic, s) == name }
 		if at := slices.IndexFunc(pic.sites, shares); at >= 0 {
