@@ -134,9 +134,13 @@ func (d *draft) weakestText() string {
 }
 
 // notePromise notes if the promise is not kept even with every replica up.
-func notePromise(d *draft) {
-	p := d.plan.Promise
-	if p.Basis == basisLive && p.Failure != "" && p.Failure != regions.FailureNone && !p.AtRest.Survives[p.Failure] {
+func notePromise(pic *picture, d *draft) {
+	switch p := d.plan.Promise; {
+	case p.Basis != basisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.AtRest.Survives[p.Failure]:
+	case pic.spreading && d.members.Layout.Exposure(nil).Survives[p.Failure]:
+		d.note(fmt.Sprintf("survive.failure promises that any %s can fail safely: that is not so now, and it is at the end of this plan",
+			p.Failure))
+	default:
 		d.note(fmt.Sprintf("survive.failure promises that any %s can fail safely; as the replicas are placed now, that is not so, even "+
 			"with all of them up%s", p.Failure, d.weakestText()))
 	}

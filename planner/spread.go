@@ -143,7 +143,8 @@ func reach(pic *picture, d *draft, id string) {
 
 // noteTheWay says what it costs, and what stays as it is.
 func noteTheWay(pic *picture, d *draft) {
-	if !pic.spreading {
+	p := d.plan.Promise
+	if !pic.spreading || len(toRename(pic)) == 0 && p.AtRest.Survives[p.Failure] { // later on it only grows, as any other does
 		return
 	}
 	if costs := costsOf(pic, d.plan); len(costs) > 0 {
@@ -184,14 +185,14 @@ func costsOf(pic *picture, p *Plan) []string {
 		out = append(out, fmt.Sprintf("%s of %s in all", count(disks, "new disk"), regions.SizeText(bytes)))
 	}
 	if n := len(p.Removed()); n > 0 {
-		out = append(out, "the disks of "+replicaCount(n)+" that leave are kept until you delete them")
+		out = append(out, "what is on the disks of "+replicaCount(n)+" that the plan removes is kept until you delete it")
 	}
 	return out
 }
 
 // copiesText says how much data goes to the new replicas, which is between regions.
 func copiesText(pic *picture, added int) string {
-	text := fmt.Sprintf("all data is copied over the wide network, once for each of %s", count(added, "new replica"))
+	text := fmt.Sprintf("all data is copied over the wide network, once for each new replica (%d)", added)
 	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
 		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())
 		text = fmt.Sprintf("about %.1f times the data is copied over the wide network, to %s", float64(voters*added)/float64(all),

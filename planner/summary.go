@@ -11,7 +11,7 @@ import (
 
 // summarise completes a plan: it counts what the operations wrote, and adds the digest.
 func summarise(pic *picture, d *draft) {
-	notePromise(d)
+	notePromise(pic, d)
 	sum := &d.plan.Summary
 	for _, o := range d.plan.Objects {
 		switch o.Action {

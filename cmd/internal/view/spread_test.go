@@ -1,0 +1,72 @@
+package view
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+	"gotest.tools/v3/golden"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/build"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/fleet"
+	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
+)
+
+// overOwnBase returns what one of the renderer's topologies wants.
+func overOwnBase(t *testing.T, name string) planner.Input {
+	t.Helper()
+	const dir = "../../../kustomize/testdata"
+	text, err := os.ReadFile(filepath.Join(dir, name+".yaml"))
+	assert.NilError(t, err)
+	topology, problems := regions.Parse(text, name)
+	assert.Assert(t, len(problems.Errors()) == 0, problems)
+	in := planner.Input{Topology: topology, Desired: map[string][]map[string]any{}}
+	in.Profile, err = kustomize.ProfileOf(topology)
+	assert.NilError(t, err)
+	r, err := kustomize.Render(topology, in.Profile, os.DirFS(filepath.Join(dir, name)))
+	assert.NilError(t, err)
+	for _, overlay := range r.Overlays {
+		stream, err := build.Build(r.Files, overlay.Dir)
+		assert.NilError(t, err)
+		in.Desired[overlay.Cluster], err = build.Objects(stream)
+		assert.NilError(t, err)
+	}
+	return in
+}
+
+// The plan from one cluster to three regions, and what is left of it once the first new replica is there.
+func TestPlansThatSpread(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"members", "nodes"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			from, to := overOwnBase(t, "adopted-"+name), overOwnBase(t, "spread-"+name)
+			model := fleet.New(to.Topology, fleet.Assumptions{Restart: 30 * time.Second})
+			in := model.Observe(from)
+			assert.NilError(t, model.Bring(t.Context(), in, planner.Build(in)))
+			in = model.Observe(to)
+			plan, screens := planner.Build(in), &strings.Builder{}
+			Plan(screens, Style{}, plan)
+
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			err := model.Run(ctx, in, plan, "stopped", func(e rollout.Event) {
+				if e.Type == rollout.EventStepDone && strings.HasPrefix(e.Step, "use1/") && strings.HasSuffix(e.Step, "/db-0/soak") {
+					stop()
+				}
+			})
+			assert.Assert(t, err != nil)
+			screens.WriteString("\n--- after the first new replica\n\n")
+			Plan(screens, Style{}, planner.Build(model.Observe(to)))
+			golden.Assert(t, regexp.MustCompile(` sha256:\w+`).ReplaceAllString(screens.String(), ""), "plan-spread-"+name+".golden")
+		})
+	}
+}
