@@ -74,7 +74,9 @@ func built(t testing.TB, top *regions.Topology, cluster string) []map[string]any
 }
 
 func TestRenderGolden(t *testing.T) {
-	for _, name := range []string{"one", "three", "five", "streams", "inside", "members", "perzone", "perzone-members"} {
+	for _, name := range []string{
+		"one", "three", "five", "streams", "inside", "members", "perzone", "perzone-members", "spread-members", "spread-nodes",
+	} {
 		t.Run(name, func(t *testing.T) {
 			r := render(t, topology(t, name))
 			dir := filepath.Join("testdata", "golden", name)

@@ -80,6 +80,8 @@ func profileCases() []invalidCase {
 		{code: codeUnknownValue, old: profile, new: profile + "\n  dataChecks: always # here"},
 		{code: codeNotForProfile, old: profile, new: profile + "\n  membership: dynamic # here"},
 		{code: codeUnknownValue, old: profile, new: "  profile: etcd\n  membership: elastic # here"},
+		{code: codeNotForProfile, old: profile, new: profile + "\n  spread: enabled # here"},
+		{code: codeUnknownValue, old: profile, new: profile + "\n  spread: wide # here"},
 		{code: codeUnknownValue, old: profile, new: profile + "\n  podSecurity: baseline # here"},
 		{code: codeInvalidPeer, old: profile, new: profile + "\n  networkPolicy: {clients: [{}]} # here"},
 		{code: codeInvalidPeer, old: profile, new: profile + "\n  networkPolicy: {clients: [{namespace: shop, cidr: 10.8.0.0/16}]} # here"},

@@ -3,8 +3,10 @@ package fleet
 import (
 	"sync"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/rollout"
 )
 
 // spreadKinds are the ways from one cluster to three regions.
@@ -39,5 +41,24 @@ func TestSavedCrashWhileSpreading(t *testing.T) {
 	eachCrash(t, spreadKinds(), 97, []fault{crashAfter}, begin, func(f *fleet, k kind) {
 		plan, _ := saved.LoadAndDelete(f)
 		f.goOnWith(k.wanted, plan.(*planner.Saved), "again")
+	})
+}
+
+// A saved plan is rehearsed from what it found.
+func TestSavedSpreadIsRehearsed(t *testing.T) {
+	both(t, func(f *fleet, w way) {
+		f.adopts(w.from)
+		in := f.input(w.to, "plan")
+		saved := planner.Save(planner.Build(in), in)
+		model := New(in.Topology, Assumptions{Restart: 20 * time.Second, UIDs: UIDs(saved)})
+		former, _ := Former(saved, in)
+		former = model.Observe(former)
+		if err := model.Bring(f.t.Context(), former, planner.Build(former)); err != nil {
+			f.t.Fatal(account(err))
+		}
+		err := model.Run(f.t.Context(), model.Observe(in), saved.Plan, "rehearsal", func(rollout.Event) {})
+		if members := len(model.database.roll.present()); err != nil || len(model.Broken()) > 0 || members != len(in.Topology.Replicas()) {
+			f.t.Errorf("it ends with %d members and %v, and breaks %q", members, account(err), model.Broken())
+		}
 	})
 }

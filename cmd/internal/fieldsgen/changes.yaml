@@ -39,6 +39,9 @@ spec.dataChecks: {to: enabled, with: {spec.profile: etcd, spec.image: "quay.io/c
 spec.dataQuota:
   {to: 4Gi, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts, but: but it is not lowered below the data}
 spec.membership: {to: dynamic, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
+spec.spread:
+  {to: enabled, later: restarts,
+    with: {spec.base: ./nodes, spec.tls.mode: disabled, spec.podSecurity: null, spec.resources: null, spec.storage: null}}
 spec.podSecurity: {from: null, to: restricted, later: restarts}
 spec.networkPolicy: {to: {clients: [{namespace: shop}]}, later: free}
 spec.locality.zone: {to: statefulSetPerZone, later: never}
