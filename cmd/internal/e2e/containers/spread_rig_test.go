@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -29,7 +28,10 @@ import (
 )
 
 // form is a way in which others install an etcd: a file of testdata/adopt, its StatefulSet, and its Service for clients.
-type form struct{ manifests, set, service string }
+type form struct {
+	manifests, set, service string
+	change                  func(s *spreading, manifests string) string // nil: they are applied as they are
+}
 
 var published = form{manifests: "etcd.yaml", set: "etcd", service: "etcd-client"}
 
@@ -38,6 +40,9 @@ type spreading struct {
 	*deployment
 	form
 	clients map[*client]string // the cluster of each
+	// With certificates: the flags that etcdctl needs in a member, and what writes those of a client into a directory.
+	connection []string
+	certify    func(dir string)
 }
 
 // install applies the manifests in the first cluster, and writes some data. That cluster has one node, and nothing is gained by waiting.
@@ -51,12 +56,15 @@ func install(t *testing.T, namespace string, f form, replicas []int) *spreading 
 	}
 	text, err := os.ReadFile(filepath.Join("..", "testdata", "adopt", f.manifests))
 	assert.NilError(t, err)
+	s.kubectl("eu1", "create", "namespace", namespace)
+	if f.change != nil {
+		text = []byte(f.change(s, string(text)))
+	}
 	file := filepath.Join(t.TempDir(), f.manifests)
 	assert.NilError(t, os.WriteFile(file, []byte(strings.NewReplacer(
 		"kubernetes.io/hostname", "example.com/rack",
 		"initialDelaySeconds: 10", "initialDelaySeconds: 0", "periodSeconds: 5", "periodSeconds: 1",
 	).Replace(string(text))), 0o600))
-	s.kubectl("eu1", "create", "namespace", namespace)
 	s.kubectl("eu1", "apply", "-f", file)
 	s.kubectl("eu1", "rollout", "status", "statefulset/"+f.set, "--timeout", patience.String())
 	eventually(t, "all three are healthy", func() string {
@@ -80,7 +88,7 @@ func (s *spreading) kubectl(cluster string, args ...string) string {
 }
 
 func (s *spreading) inPod(args ...string) []string {
-	return append([]string{"exec", "-n", s.settings.Name, s.set + "-0", "--", "/usr/local/bin/etcdctl"}, args...)
+	return slices.Concat([]string{"exec", "-n", s.settings.Name, s.set + "-0", "--", "/usr/local/bin/etcdctl"}, s.connection, args)
 }
 
 // ask runs etcdctl in the first member of a cluster.
@@ -253,41 +261,4 @@ func proxyTo(t *testing.T, config *api.Config, context string) http.Handler {
 	proxy.Transport, err = rest.TransportFor(direct)
 	assert.NilError(t, err)
 	return proxy
-}
-
-const witnessPod = "witness"
-
-// clientIn starts a client in a pod, which knows nothing but the name of the installation's Service.
-func (s *spreading) clientIn(cluster string) *client {
-	s.t.Helper()
-	dir, err := os.MkdirTemp(filepath.Dir(s.fleet.kubeconfig), "client-") // nodes see the sandbox's directory, and have a /tmp of their own
-	assert.NilError(s.t, err)
-	c := &client{deployment: s.deployment, dir: dir}
-	assert.NilError(s.t, os.WriteFile(c.log(), nil, 0o600))
-	logs := &corev1.HostPathVolumeSource{Path: dir, Type: new(corev1.HostPathDirectory)}
-	_, err = s.fleet.clients[cluster].CoreV1().Pods(s.settings.Name).Create(s.t.Context(), &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: witnessPod},
-		Spec: corev1.PodSpec{
-			RestartPolicy: corev1.RestartPolicyNever,
-			Volumes:       []corev1.Volume{{Name: "log", VolumeSource: corev1.VolumeSource{HostPath: logs}}},
-			Containers: []corev1.Container{{
-				Name: witnessPod, Image: "quorate.test/sandbox:test", Env: []corev1.EnvVar{{Name: "HOME", Value: "/tmp"}},
-				Args:         []string{"witness", "write", "--endpoints=http://" + s.service + ":2379", "--log", c.log(), "--pause=50ms"},
-				VolumeMounts: []corev1.VolumeMount{{Name: "log", MountPath: c.dir}},
-			}},
-		},
-	}, metav1.CreateOptions{})
-	assert.NilError(s.t, err)
-	s.kubectl(cluster, "wait", "--for", "condition=Ready", "pod/"+witnessPod, "--timeout", patience.String())
-	c.process = subprocess.Start(s.t, exec.CommandContext(s.t.Context(), tools.kubectl, "--kubeconfig", s.fleet.kubeconfig,
-		"--context", cluster, "logs", "--follow", "-n", s.settings.Name, witnessPod))
-	s.clients[c] = cluster
-	return c
-}
-
-// dismiss ends such a client, which reads everything back, and tells what it saw.
-func (s *spreading) dismiss(c *client) []phase {
-	s.t.Helper()
-	s.kubectl(s.clients[c], "delete", "pod", witnessPod)
-	return c.saw()
 }

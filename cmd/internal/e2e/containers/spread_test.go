@@ -162,11 +162,11 @@ func (s *spreading) isTheSame(askedIn, id string, former map[string]string) {
 	assert.Equal(s.t, now, id)
 	var got []string
 	for member, address := range members {
-		pod, rest, _ := strings.Cut(strings.TrimPrefix(address, "http://"), ".")
+		pod, rest, _ := strings.Cut(strings.TrimPrefix(address, s.scheme()+"://"), ".")
 		cluster, zone, _ := strings.Cut(rest, ".")
 		got = append(got, cluster+"/"+pod)
 		assert.Check(s.t, zone == s.zone()+":2380", "member %s is at %s", member, address)
-		assert.Check(s.t, strings.HasPrefix(former[member], "http://"+pod+".") == (cluster == "eu1"), "%s was %q", address, former[member])
+		assert.Check(s.t, strings.Contains(former[member], "://"+pod+".") == (cluster == "eu1"), "%s was %q", address, former[member])
 	}
 	slices.Sort(got)
 	assert.DeepEqual(s.t, got, s.declared())
