@@ -137,7 +137,7 @@ func place(pic *picture, d *draft) bool {
 	}
 	d.link(Step{
 		ID: "placement", Kind: KindHook, Summary: "wait until no range would lose its quorum with one region", Why: why,
-		Payload: Payload{Hook: HookPlacement},
+		Payload: Payload{Hook: HookPlacement, Rules: layout.Replication},
 	})
 	return true
 }

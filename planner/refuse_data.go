@@ -13,7 +13,7 @@ import (
 func refuseScaleIn(pic *picture, d *draft, s *site) {
 	for _, p := range s.pools {
 		switch {
-		case p.want >= p.members, len(p.departs) > 0 && pic.spreading:
+		case p.want >= p.members, len(p.departs) > 0 && pic.spreading, predatesSpread(pic, d):
 		case p.replicas() == p.members && p.byHand() && (len(s.pools) == 1 || len(s.cluster.Pools) > 0):
 			d.refuse(Refusal{
 				Code: "scale-in", Cluster: s.name,

@@ -17,8 +17,8 @@ func refuseChangedMembers(pic *picture, d *draft) {
 		return
 	}
 	refuseMoving(pic, d)
-	if slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Code == codeSharedNames }) && len(pic.leavers) > 0 {
-		return // it is the topology from before the database spread, and its list is not the one that they run with
+	if predatesSpread(pic, d) {
+		return // its list is not the one that they run with
 	}
 	if !pic.initialised && !pic.incomplete() && !slices.ContainsFunc(pic.sites, (*site).started) {
 		return // no replica has read the list yet

@@ -70,3 +70,8 @@ func (p *pool) nameIn(pic *picture, s *site) string {
 	}
 	return ""
 }
+
+// predatesSpread reports whether the topology is refused as the one from before the database spread, which says all there is to say.
+func predatesSpread(pic *picture, d *draft) bool {
+	return len(pic.leavers) > 0 && slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Code == codeSharedNames })
+}

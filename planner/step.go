@@ -76,6 +76,8 @@ type Payload struct {
 	Replaces bool `json:"replaces,omitempty"`
 	// MovesData: the members are gone only once the others have made their copies anew (remove).
 	MovesData bool `json:"movesData,omitempty"`
+	// Rules are those by which failures are counted once the step is done (placement).
+	Rules []regions.Replication `json:"rules,omitempty"`
 	// Last: the members count like all others until this step (remove).
 	Last bool `json:"last,omitempty"`
 	// KeepsDisk: the replica has its new disk already (give-up).

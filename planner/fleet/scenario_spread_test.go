@@ -94,6 +94,14 @@ func (f *fleet) goes(w way) {
 	}
 	f.must(c)
 	f.spreadOut(w.from, w.to)
+	for _, e := range slices.Backward(c.events) {
+		if e.Health != nil {
+			if !e.Health.Exposure.Survives[regions.FailureRegion] {
+				f.t.Errorf("the run ends with the word that %s", e.Health.Exposure)
+			}
+			break
+		}
+	}
 	if e := f.prepare(w.to, "look").plan.Promise.AtRest; !e.Survives[regions.FailureRegion] {
 		f.t.Errorf("in the end %s", e)
 	}

@@ -41,6 +41,9 @@ func (x *execution) pause(ctx context.Context, changed <-chan struct{}) bool {
 func (x *execution) health(v view) *Health {
 	departures := x.excused.departures()
 	h := healthIn(v, x.Topology, x.plan, departures)
+	if rules := x.placed.Load(); rules != nil {
+		h.Exposure = planner.ExposureShown(*rules, x.Topology, v.answering(), departures)
+	}
 	h.Unsure = claims(h.Exposure) && x.copies.unsure(v) || mayBeGone(v, x.plan, departures)
 	return h
 }

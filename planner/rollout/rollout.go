@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quorate.dev/quorate/kustomize"
@@ -87,6 +88,8 @@ type execution struct {
 	anew   map[string]bool            // StatefulSets that this run is deleting around their pods, to make them anew
 	first  map[string]map[string]any  // the first pod template seen of each StatefulSet whose template the plan does not know
 	again  map[regions.ReplicaID]bool // replicas that this run has started again
+	// placed has the rules of the database once the run has seen its data spread; nil: those of the plan hold.
+	placed atomic.Pointer[[]regions.Replication]
 }
 
 // Run executes the plan to its end, or says where it stopped and what to do. The

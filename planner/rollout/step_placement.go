@@ -35,6 +35,7 @@ func (p placementStep) perform(ctx context.Context) error {
 			return err
 		}
 	}
+	p.placed.Store(&p.step.Payload.Rules)
 	return nil
 }
 
