@@ -7,26 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// joinAll adds replicas to a database that has to be told of each new member. The region with the fewest members gets the next, so
-// that none has most of the votes for longer than it must.
+// joinAll adds replicas to a database that has to be told of each new member.
 func joinAll(pic *picture, d *draft) {
-	var queues [][]replica
-	for _, s := range pic.sites {
-		if queue := missing(pic, s, pic.begun, func(p *pool) int { return p.want }); !s.away() && len(queue) > 0 {
-			queues = append(queues, queue)
-		}
-	}
-	for len(queues) > 0 {
-		at := 0
-		for i, queue := range queues {
-			if d.inRegion(queue[0].pool.site.region) < d.inRegion(queues[at][0].pool.site.region) {
-				at = i
-			}
-		}
-		r := queues[at][0]
-		if queues[at] = queues[at][1:]; len(queues[at]) == 0 {
-			queues = slices.Delete(queues, at, at+1)
-		}
+	for r := range toAdd(pic, d, true) {
 		step := joinStep(r, fmt.Sprintf("replicas %d → %d; it follows without a vote until it has caught up", r.ordinal, r.ordinal+1))
 		if !putOffWhileSilent(pic, d, step) {
 			join(pic, d, step)

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"quorate.dev/quorate/regions"
@@ -15,17 +16,40 @@ func scaleOut(pic *picture, d *draft) {
 		return
 	}
 	leaveAfter := len(pic.departing()) > 0 && pic.turnToLeave() == leaveLast
-	for _, s := range pic.sites {
-		if s.away() {
-			continue
+	for r := range toAdd(pic, d, pic.spreading) {
+		step := start(d, r, "add", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
+		if leaveAfter || pic.spreading {
+			d.regroup(pic, []regions.ReplicaID{r.id()}, nil)
 		}
-		for _, r := range missing(pic, s, pic.begun, func(p *pool) int { return p.want }) {
-			step := start(d, r, "add", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
-			if leaveAfter || pic.spreading {
-				d.regroup(pic, []regions.ReplicaID{r.id()}, nil)
+		checkHealth(pic, d, step)
+		soak(d, step, pic.Topology.Spec.Rollout.SoakDuration())
+	}
+}
+
+// toAdd yields the replicas that the topology adds, cluster by cluster. If evenly is set, the region with the fewest members at that point
+// of the plan gets the next, so that none has most of the votes for longer than it must.
+func toAdd(pic *picture, d *draft, evenly bool) iter.Seq[replica] {
+	var queues [][]replica
+	for _, s := range pic.sites {
+		if queue := missing(pic, s, pic.begun, func(p *pool) int { return p.want }); !s.away() && len(queue) > 0 {
+			queues = append(queues, queue)
+		}
+	}
+	return func(yield func(replica) bool) {
+		for len(queues) > 0 {
+			at := 0
+			for i, queue := range queues {
+				if evenly && d.inRegion(queue[0].pool.site.region) < d.inRegion(queues[at][0].pool.site.region) {
+					at = i
+				}
 			}
-			checkHealth(pic, d, step)
-			soak(d, step, pic.Topology.Spec.Rollout.SoakDuration())
+			r := queues[at][0]
+			if queues[at] = queues[at][1:]; len(queues[at]) == 0 {
+				queues = slices.Delete(queues, at, at+1)
+			}
+			if !yield(r) {
+				return
+			}
 		}
 	}
 }

@@ -91,8 +91,10 @@ func TestForms(t *testing.T) {
 		"the vendor's, insecure": {
 			moving(t, vendors, "--certs-dir /cockroach/cockroach-certs", "--insecure"), "cockroachdb", "{pod}.cockroachdb" + full, "3+3+3",
 		},
-		"Helm": {moving(t, published+"helm.yaml", "replicas: 1", "replicas: 3"), "cockroachdb", "{pod}.bank-cockroachdb" + full,
-			"3+3+3"},
+		"Helm": {
+			moving(t, published+"helm.yaml", "replicas: 1", "replicas: 3"), "cockroachdb", "{pod}.bank-cockroachdb" + full,
+			"3+3+3",
+		},
 		"etcd.io":   {moving(t, published+"etcd.yaml"), "etcd", "{pod}.etcd", "1+1+1"},
 		"variables": {moving(t, published+"etcd-variables.yaml"), "etcd", "{pod}.store-peers" + full, "1+1+1"},
 		"entry point": {

@@ -56,8 +56,10 @@ func TestSpreadArguments(t *testing.T) {
 	assert.Equal(t, len(change.Added), 2)
 
 	// etcd exits if its heartbeat is more than a fifth of its election timeout.
-	change = changeOf(t, nil, map[string]any{"ETCD_INITIAL_ADVERTISE_PEER_URLS": "a", "ETCD_DATA_DIR": "/d",
-		"ETCD_ELECTION_TIMEOUT": "1000"})
+	change = changeOf(t, nil, map[string]any{
+		"ETCD_INITIAL_ADVERTISE_PEER_URLS": "a", "ETCD_DATA_DIR": "/d",
+		"ETCD_ELECTION_TIMEOUT": "1000",
+	})
 	assert.DeepEqual(t, change.Removed, []string{"ETCD_INITIAL_ADVERTISE_PEER_URLS"})
 	assert.Assert(t, change.Added == nil && change.Problems == nil && len(change.Doubts) == 1, "%#v", change)
 }
