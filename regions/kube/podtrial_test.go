@@ -168,3 +168,19 @@ func TestPodsAreTriedWhereSomeAreMade(t *testing.T) {
 		}
 	}
 }
+
+// CockroachDB's own manifests list the volume of their claim template in the pod too. The controller puts the claim in its place.
+func TestAClaimTemplateReplacesTheVolumeOfItsName(t *testing.T) {
+	t.Parallel()
+	named := func(name string) map[string]any { return map[string]any{"name": name} }
+	set := target{object: &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{
+		"volumeClaimTemplates": []any{map[string]any{"metadata": named("datadir")}},
+		"template": map[string]any{"spec": map[string]any{
+			"containers": []any{named("db")}, "volumes": []any{named("datadir"), named("certs")},
+		}},
+	}}}}
+	set.ref.Kind = "StatefulSet"
+	if got := podOf(set).Spec.Volumes; len(got) != 2 || got[0].Name != "certs" || got[1].EmptyDir == nil {
+		t.Errorf("%+v; want certs, and an empty datadir", got)
+	}
+}
