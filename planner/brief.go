@@ -43,9 +43,23 @@ func tokens(p *Plan) string {
 	return fmt.Sprintf(" Credentials: %d are issued.", n)
 }
 
+// replacedIn counts the replicas that get a new disk.
+func replacedIn(p *Plan) int {
+	ids := map[regions.ReplicaID]bool{}
+	for _, s := range p.Steps {
+		if s.Traits().News == regions.ChangeReplaced && len(s.Payload.Targets) > 0 {
+			ids[s.Payload.Targets[0]] = true
+		}
+	}
+	return len(ids)
+}
+
 func restarts(p *Plan) string {
-	if p.Has(func(t Traits) bool { return t.News == regions.ChangeReplaced }) {
+	switch n := replacedIn(p); {
+	case n == 1:
 		return "1 is replaced, no other restarts"
+	case n > 1:
+		return fmt.Sprintf("%d are replaced, one at a time", n)
 	}
 	if n, how := ending(p); n > 0 {
 		return fmt.Sprintf("%d end%s", n, how)
