@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -78,6 +79,9 @@ func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []pla
 		status.Wrong = wrong.Error()
 	}
 	status.Wanted, status.Removes = planner.SetsDigest(w.Desired), w.Profile.Members.CanRemove()
+	if file := a.settings.GetString("file"); filepath.Base(file) != defaultTopology {
+		status.File = file
+	}
 	unwell, asked := session.Unwell(ctx, w, observed)
 	status.Unwell, status.Unasked = unwell, !asked
 	status.CompareVolumes(w.Desired)

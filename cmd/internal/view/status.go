@@ -55,6 +55,8 @@ type Status struct {
 	Removes bool `json:"-"`
 	// Wanted is the digest of the StatefulSets that the topology asks for now (planner.SetsDigest).
 	Wanted string `json:"-"`
+	// File is the topology, if a command that does not name it might read another one.
+	File string `json:"-"`
 	// Died tells that a run has ended although its lock has not yet; nil: nobody knows.
 	Died     func(run string) bool  `json:"-"`
 	topology *regions.Topology      // for names

@@ -16,12 +16,12 @@ import (
 func (s *Status) judge() {
 	facts := s.facts()
 	s.State, s.tone = condition.Of(facts)
-	if s.Sentence = condition.Say(facts); facts.Run != nil {
+	if s.Sentence = s.withFile(condition.Say(facts)); facts.Run != nil {
 		s.work = facts.Run.Work
 	}
 	if s.still && facts.Run != nil {
 		facts.Run.Ready = nil // the time that is left changes without anything else
-		s.Sentence = condition.Say(facts)
+		s.Sentence = s.withFile(condition.Say(facts))
 	}
 }
 

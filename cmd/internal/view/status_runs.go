@@ -113,7 +113,8 @@ func (s *Status) run(f condition.Facts, r regions.KnownRun) *condition.Run {
 	changes := regions.ChangesOf(s.states, r.ID)
 	out := &condition.Run{Who: r.Who, Began: r.Started, Next: s.continues(r)}
 	out.Work, out.Where = work(f, r.Command, changes)
-	if (roster{s}).byMoves(out); out.Moves {
+	roster{s}.byMoves(out)
+	if out.Next = s.asBegun(out.Next, r, changes); out.Moves {
 		return out
 	}
 	switch out.Work {

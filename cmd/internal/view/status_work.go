@@ -1,7 +1,9 @@
 package view
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/regions"
@@ -30,6 +32,33 @@ func (s *Status) continues(r regions.KnownRun) string {
 		return "quorate drill revert"
 	}
 	return "quorate apply"
+}
+
+// asBegun corrects the command that goes on where it would do less than the run set out to, or the opposite: the topology of a database
+// before it spreads lacks the clusters that the run adds.
+func (s *Status) asBegun(next string, r regions.KnownRun, changes []regions.Change) string {
+	others := func(c regions.Change) bool { return c.Kind != regions.ChangeReplaced }
+	if r.Command == "quorate replace" && len(slices.DeleteFunc(slices.Clone(changes), others)) > 1 {
+		return "quorate replace --all"
+	}
+	former := s.topology.Spec.Advertised != "" && slices.ContainsFunc(s.Clusters, func(c ClusterStatus) bool { return c.Leaves })
+	if next == "quorate apply" && former && r.Sets != "" && r.Sets != s.Wanted {
+		return "quorate apply -f FILE-OF-THAT-RUN"
+	}
+	return next
+}
+
+// planning finds the commands in a sentence that make a plan of the topology.
+var planning = regexp.MustCompile("`quorate (apply|plan|replace|rollback)[^`]*")
+
+// withFile has these commands name the topology that the status is about.
+func (s *Status) withFile(sentence string) string {
+	return planning.ReplaceAllStringFunc(sentence, func(command string) string {
+		if s.File == "" || strings.Contains(command, " -f ") {
+			return command
+		}
+		return command + " -f " + regions.InLine(s.File)
+	})
 }
 
 // work says what a run does, and where.
