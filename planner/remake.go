@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -50,7 +51,7 @@ func refuseRemake(pic *picture, d *draft, p *pool) {
 	}
 	if fields := p.foreignFields(*set); len(fields) > 0 {
 		cannot("its pod template has fields of others, without which the replicas would restart: "+enumerate(fields),
-			"add them to the topology with the values that they have, by spec.patches; or take them out first")
+			"add them to the topology with the values that they have, by spec.patches; or take them out first"+p.annotationsPatch())
 	}
 	if set.AppliedBy != "" {
 		d.note(fmt.Sprintf("%s applies StatefulSet %s in %s: pause it there before this run, and let it go on once it has the new "+
@@ -74,6 +75,25 @@ func (p *pool) foreignFields(set regions.StatefulSetState) []string {
 		}
 	}
 	return out
+}
+
+// annotationsPatch returns the end of a hint, with the line that keeps the annotations which others gave the pod template, as `kubectl
+// rollout restart` does. It is empty if there are none.
+func (p *pool) annotationsPatch() string {
+	of := func(set map[string]any) map[string]any {
+		metadata, _ := podTemplate(set)["metadata"].(map[string]any)
+		annotations, _ := metadata["annotations"].(map[string]any)
+		return annotations
+	}
+	own, others := of(p.site.desiredSet(p.name)), maps.Clone(of(findSetObject(p.site.objects, p.name).After))
+	maps.DeleteFunc(others, func(key string, _ any) bool { return own[key] != nil })
+	if len(others) == 0 {
+		return ""
+	}
+	patch := inSet(map[string]any{"metadata": map[string]any{"annotations": others}})
+	patch["apiVersion"], patch["kind"], patch["metadata"] = "apps/v1", "StatefulSet", map[string]any{"name": p.name}
+	return fmt.Sprintf("; for the annotations, write under cluster %s: patches: [{patch: '%s'}]", p.site.name,
+		regions.OneLine(strings.ReplaceAll(compactJSON(patch), "'", "''")))
 }
 
 // hasDefault reports whether an API server fills in this field of a pod template (kubernetes, pkg/apis/core/v1/defaults.go). Whoever made

@@ -1,13 +1,16 @@
 package planner_test
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
+	appsv1 "k8s.io/api/apps/v1"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -244,6 +247,29 @@ func TestFieldsOfOthersKeepAStatefulSet(t *testing.T) {
 		}
 		assert.Equal(t, strings.Join(refused(planner.Build(in)), " "), want, field)
 	}
+}
+
+// The refusal has the patch that keeps what `kubectl rollout restart` has left.
+func TestRestartedAtCanBeKept(t *testing.T) {
+	t.Parallel()
+	const key, when = "kubectl.kubernetes.io/restartedAt", "2026-01-02T03:04:05Z"
+	s := newStore(t, "cockroachdb")
+	s.want.Size, s.set = "20Gi", func(set *regions.StatefulSetState) {
+		set.TemplateWriters = []regions.FieldConflict{{Manager: "kubectl-rollout", Field: ".spec.template.metadata.annotations." + key}}
+	}
+	in := s.in()
+	set := in.Observed[0].Objects[len(in.Observed[0].Objects)-1]
+	for _, object := range []map[string]any{set.Live, set.After} {
+		object["spec"].(map[string]any)["template"].(map[string]any)["metadata"].(map[string]any)["annotations"] = map[string]any{key: when}
+	}
+	p := planner.Build(in)
+	assert.Equal(t, len(p.Refusals), 1, text(p))
+	_, line, _ := strings.Cut(p.Refusals[0].Hint, "use1: ")
+	var cluster regions.Cluster
+	var patch appsv1.StatefulSet
+	assert.NilError(t, yaml.Unmarshal([]byte(line), &cluster))
+	assert.NilError(t, json.Unmarshal([]byte(cluster.Patches[0].Patch), &patch))
+	assert.Equal(t, patch.Name+" "+patch.Spec.Template.Annotations[key], "bank "+when)
 }
 
 // The notes have what people have to write or to pause.

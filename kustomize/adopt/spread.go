@@ -58,6 +58,7 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 	change := w.change()
 	w.checkOld()
 	w.checkNew()
+	w.checkRegions()
 	w.checkPolicies()
 	if w.problems != nil {
 		return Result{}, &Unfit{w.problems}

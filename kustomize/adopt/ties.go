@@ -141,6 +141,28 @@ func (w *way) checkNew() {
 	}
 }
 
+// checkRegions compares the regions that people gave with those of the nodes. The names are theirs to choose, but two clusters that fail
+// together must not count as two regions.
+func (w *way) checkRegions() {
+	first := map[string]collected{} // by the region of its nodes
+	for _, c := range w.clusters {
+		if len(c.Offers.Nodes) == 0 {
+			continue
+		}
+		is := c.Offers.Nodes[0].Labels[corev1.LabelTopologyRegion]
+		switch other, known := first[is]; {
+		case is == "":
+		case known && other.Region != c.Region:
+			w.refuse(c.Name, "its nodes are in region %s, like those of %s, so both fail together: give them the same region", is, other.Name)
+		case !known && is != c.Region:
+			w.note("%s: its nodes say that they are in region %s, and you call that %s", c.Name, regions.InLine(is), c.Region)
+			fallthrough
+		case !known:
+			first[is] = c
+		}
+	}
+}
+
 // patch sets one field of an object of the base in this cluster.
 func (f *collected) patch(why string, object map[string]any, path, value string) {
 	target := fmt.Sprintf("- target: {kind: %s, name: %s}", text(object, "kind"), scalar(regexp.QuoteMeta(nameOf(object))))

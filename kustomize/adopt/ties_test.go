@@ -93,6 +93,19 @@ func TestTiesAreRefused(t *testing.T) {
 	m.refused(t, "--namespace euw1=")
 }
 
+// Two clusters of one region survive no loss of it, whatever they are called.
+func TestRegionsOfTheNodes(t *testing.T) {
+	in := func(regionsOfNodes ...string) move {
+		m := moving(t, script)
+		for i, region := range regionsOfNodes {
+			m.Into[i].Offers.Nodes = []regions.NodeRoom{{Name: "a", Labels: map[string]string{"topology.kubernetes.io/region": region}}}
+		}
+		return m
+	}
+	assert.Assert(t, in("mars", "venus").arrives(t).says("venus"))
+	in("mars", "mars").refused(t, "mars")
+}
+
 // A database in two clusters goes on to a third, if one command suits all.
 func TestFromTwoClusters(t *testing.T) {
 	two := func(flags string) move {

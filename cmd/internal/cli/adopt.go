@@ -102,6 +102,10 @@ func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
 	for _, note := range result.Notes {
 		fmt.Fprintln(a.err, "note: "+regions.OneLine(note))
 	}
+	if len(o.into) > 0 && len(o.options.Authorities) > 0 {
+		fmt.Fprintf(a.err, "the name server has to run before the database is taken over: quorate dns serve -f %s\n",
+			filepath.Join(o.dir, adopt.SpreadFile))
+	}
 	if err := a.takeOver(ctx, o, file); err != nil || len(o.into) == 0 {
 		return err
 	}
@@ -198,6 +202,10 @@ func (o adoption) places() ([]adopt.Cluster, error) {
 			flag = "--into"
 		}
 		c, err := clusterOf(text, out)
+		if same := func(other adopt.Cluster) bool { return other.Context == c.Context }; err == nil && n >= len(o.clusters) &&
+			slices.ContainsFunc(out, same) {
+			err = errors.New("has the context of another cluster")
+		}
 		if err != nil {
 			problems = multierror.Append(problems, fmt.Errorf("%s %q %w", flag, text, err))
 			continue

@@ -177,9 +177,9 @@ shadowing:
   address: --endpoints
   own: "://127.0.0.1:"
   # The one command that takes an address in another way. It logs in there, and then ends over the two prefixes, before it copies anything
-  # (ctlv3/command/make_mirror_command.go). Tried with v3.6.16 and v3.7.3.
+  # (ctlv3/command/make_mirror_command.go). Tried with v3.6.16 and v3.7.3. Should a later one go on, no key has that --prefix.
   answers:
-    argv: [/usr/local/bin/etcdctl, "{arguments}", make-mirror, "--dest-{arguments}", "--dest-user=quorate:none", --dest-prefix=quorate, --no-dest-prefix, "{scheme}://{host}:{port}"]
+    argv: [/usr/local/bin/etcdctl, "{arguments}", make-mirror, "--dest-{arguments}", "--dest-user=quorate:none", --dest-prefix=quorate, --no-dest-prefix, --prefix=quorate/nothing/, "{scheme}://{host}:{port}"]
     alreadyDone: 'etcdserver: authentication (is not enabled|failed)'
     timeout: 15s
 
