@@ -39,7 +39,7 @@ func TestEtcdTopology(t *testing.T) {
 	for spec, want := range map[string]string{
 		"":                                      codeMissingImage,
 		"  image: example.com/etcd:v3.6.16":     codeMissingStorageSize,
-		kvSpec + "\n  base: ./base":             codeNotSupportedYet,
+		kvSpec + "\n  base: ./base":             codeNotForProfile,
 		kvSpec + "\n  container: db":            codeNotForProfile,
 		kvSpec + "\n  survive: {model: ranges}": codeModelMismatch,
 		kvSpec + "\n  survive: {voters: 3}":     codeVotersMismatch,

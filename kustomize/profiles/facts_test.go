@@ -24,7 +24,7 @@ func TestEveryProfileSaysWhatOthersNeed(t *testing.T) {
 		}
 		if r := f.Running; r.Start != "" {
 			if _, err := regexp.Compile(r.Start); err != nil || r.Title == "" ||
-				f.Topology.OwnBase && (r.Insecure == "" || len(r.Advertised) == 0 || len(r.Listens) == 0) {
+				f.Topology.OwnBase && (len(r.Advertised) == 0 || len(r.URLs) == 0 && (r.Insecure == "" || len(r.Listens) == 0)) {
 				t.Errorf("profile %s recognises a running database, but could not read it: %+v, %v", name, r, err)
 			}
 		}

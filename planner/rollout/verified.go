@@ -14,8 +14,11 @@ import (
 // afterwards. If the run ended in between, with every replica as wanted, the next plan would otherwise find nothing to
 // do.
 func (x *execution) markUnverified(ctx context.Context) error {
-	if err := introduce(ctx, x); err != nil || !x.owesCheck() {
+	if err := introduce(ctx, x); err != nil {
 		return err
+	}
+	if !x.owesCheck() {
+		return nil
 	}
 	return x.recordAll(ctx, "unverified", "record that the database must be checked after this run's changes",
 		func(d *regions.DatabaseRecord) bool { return d.Unverified == "" }, x.Run)

@@ -33,6 +33,8 @@ spec.tls.directory: {later: restarts}
 spec.tls.issuer:
   {from: {name: ca, kind: ClusterIssuer}, to: {name: other-ca, kind: ClusterIssuer}, with: {spec.tls.mode: cert-manager}, later: never,
     but: unless all replicas trust both (`tls.alsoTrust`)}
+spec.tls.files: {later: free}
+spec.tls.services: {later: free}
 spec.tls.alsoTrust: {later: free}
 spec.tls.handOn: {to: enabled, with: {spec.tls.mode: cert-manager, spec.tls.issuer: {name: ca, kind: ClusterIssuer}}, later: free}
 spec.dataChecks: {to: enabled, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
@@ -61,7 +63,7 @@ spec.regions[].clusters[].name: {to: use4, later: never}
 spec.regions[].clusters[].context: {to: prod-us-east1, later: free}
 spec.regions[].clusters[].namespace: {to: databases, later: never}
 spec.regions[].clusters[].replicas: {to: 4, later: free, but: "but only upwards, and not the members of an etcd"}
-spec.regions[].clusters[].pools: {later: free, but: but only upwards}
+spec.regions[].clusters[].pools: {later: free, but: but only upwards with profile generic}
 spec.regions[].clusters[].zones: {to: [us-east1-b, us-east1-c], later: free, but: but not with one StatefulSet for each zone}
 spec.regions[].clusters[].domain: {to: corp.example, later: restarts}
 spec.regions[].clusters[].dnsServers: {to: [10.96.0.54], later: never}

@@ -31,7 +31,6 @@ tests:
   - {test: cmd/internal/e2e.TestRebuiltClusters, stage: test-integration, took: 90, processor: 30, why: "a cluster that was made anew comes back with its replicas"}
   - {test: cmd/internal/e2e.TestRegionLeaves, stage: test-integration, took: 90, processor: 30, why: "a region comes and goes, and only its disks stay"}
   - {test: cmd/internal/e2e.TestAdopt, stage: test-integration, took: 95, processor: 29, why: "installations of others are taken over without a restart"}
-  - {test: cmd/internal/e2e.TestSpread, stage: test-integration, took: 67, processor: 22, why: "a secure CockroachDB goes from one cluster to three regions, although the run is killed"}
   - {test: dns/rfc2136.TestMatrix, stage: test-names, took: 73, processor: 28, why: "each name server takes the same changes"}
   - {test: cmd/internal/e2e.TestLostCertificateAuthority, stage: test-integration, took: 82, processor: 27, why: "a lost key of the authority locks nobody out"}
   - {test: cmd/internal/e2e.TestGuideOnAServer, stage: test-integration, took: 82, processor: 26, why: "a real API server takes the files that the guide has for each cloud"}
@@ -44,6 +43,7 @@ tests:
   - {test: cmd/internal/e2e.TestDeletedClaims, stage: test-integration, took: 74, processor: 23, why: "no run ends a pod whose disk would go with it; most of its time is its turn in the sandbox"}
   - {test: cmd/internal/e2e.TestNamesInBIND, stage: test-integration, took: 69, processor: 23}
   - {test: cmd/internal/e2e.TestKilled, stage: test-integration, took: 67, processor: 22}
+  - {test: cmd/internal/e2e.TestSpread, stage: test-integration, took: 67, processor: 22, why: "a secure CockroachDB goes from one cluster to three regions, although the run is killed"}
   - {test: cmd/internal/e2e.TestClusterStopped, stage: test-integration, took: 63, processor: 21}
   - {test: cmd/internal/e2e.TestStandingNameServer, stage: test-integration, took: 67, processor: 20}
   - {test: cmd/internal/e2e.TestPreflight, stage: test-integration, took: 60, processor: 20}
