@@ -22,6 +22,8 @@ type typedPage struct {
 	name string
 	// lasting: what it leaves cannot be taken back, and the next pages begin with it.
 	lasting bool
+	// anew: it has clusters of its own, because its database takes the names that the one of the other pages had.
+	anew bool
 	// before is typed first, on a page that does not begin with the deployment of the others.
 	before string
 	// instead has words of its commands that fit no sandbox, each followed by what is typed in their place.
@@ -49,7 +51,7 @@ func typedPages() []typedPage {
 		{name: "permissions"},
 		{name: "upgrading"},
 		{name: "adopting", before: byOthers, instead: []string{byServer, ""}},
-		{name: "spreading", before: inOneCluster, instead: []string{byServer, "", probeImage, " --skip-probe"}},
+		{name: "spreading", anew: true, before: inOneCluster, instead: []string{byServer, "", probeImage, " --skip-probe"}},
 	}
 }
 
@@ -59,9 +61,9 @@ const (
 	probeImage = " --probe-image registry.example.com/quorate:v1.0.0"
 )
 
-// inOneCluster has a CockroachDB in place of that, from the form of its vendor's manifests.
-const inOneCluster = `for c in usw1 use1 euw1; do kubectl --context $c delete namespace bank; done &&
-kubectl --context usw1 create namespace bank && kubectl --context usw1 apply -n bank -f ~/one-cluster.yaml &&
+// inOneCluster has a CockroachDB from the form of its vendor's manifests.
+const inOneCluster = `kubectl --context usw1 create namespace bank &&
+kubectl --context usw1 apply -n bank -f ~/one-cluster.yaml &&
 until kubectl --context usw1 -n bank exec cockroachdb-0 -- cockroach init --insecure --host=localhost; do sleep 0.2; done &&
 kubectl --context usw1 -n bank rollout status statefulset cockroachdb`
 
@@ -89,6 +91,9 @@ func TestGuidesAsTyped(t *testing.T) {
 	noneForgotten(t)
 	r := newReader(t, sandbox(t, "typed"))
 	for _, page := range typedPages() {
+		if page.anew {
+			r = newReader(t, sandbox(t, "typed-"+page.name))
+		}
 		if !t.Run(page.name, func(t *testing.T) { r.follows(t, page) }) {
 			return
 		}
