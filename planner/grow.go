@@ -26,6 +26,13 @@ func Mounted(state regions.ClusterState, id regions.ReplicaID) bool {
 	return pod != nil && pod.Node != ""
 }
 
+// NeedsRemount reports whether a volume has shown that it does not grow while it is mounted.
+func NeedsRemount(t *regions.Topology, state regions.ClusterState, v regions.Volume, now time.Time) bool {
+	r := v.Claim.Resize
+	lasts := r.Stage == regions.ResizeOnNode && !r.Since.IsZero() && now.Sub(r.Since) >= GrowsWithin(t)
+	return Mounted(state, v.Replica) && (r.Stage == regions.ResizeInUse || lasts)
+}
+
 // toGrow returns the volumes that the plan enlarges, in rollout order. Those that are mounted come first: the very first one shows what
 // the driver does with them.
 func toGrow(pic *picture) []regions.Volume {

@@ -84,11 +84,7 @@ func growthRefusals(pic *picture, s *site) []Refusal {
 
 // inUse returns the refusal for a volume that has shown that it does not grow while it is mounted, unless people allow restarts.
 func inUse(pic *picture, s *site, small []regions.Volume) []Refusal {
-	at := slices.IndexFunc(small, func(v regions.Volume) bool {
-		r := v.Claim.Resize
-		lasts := r.Stage == regions.ResizeOnNode && !r.Since.IsZero() && pic.Now.Sub(r.Since) >= GrowsWithin(pic.Topology)
-		return Mounted(s.state, v.Replica) && (r.Stage == regions.ResizeInUse || lasts)
-	})
+	at := slices.IndexFunc(small, func(v regions.Volume) bool { return NeedsRemount(pic.Topology, s.state, v, pic.Now) })
 	if at < 0 || pic.RestartToGrow {
 		return nil
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/planner"
@@ -31,9 +30,6 @@ type VolumeStatus struct {
 	stuck   bool   // it has stopped growing
 }
 
-// nodePatience is how long a kubelet may take to enlarge a mounted file system before its driver seems unable to.
-const nodePatience = 3 * time.Minute
-
 // CompareVolumes finds the volumes and the StatefulSets whose size or class is not that of the built objects, given by cluster.
 func (s *Status) CompareVolumes(desired map[string][]map[string]any) {
 	for _, c := range s.Clusters {
@@ -56,7 +52,7 @@ type shelf struct{ s *Status }
 
 func (f shelf) compare(state regions.ClusterState, p *PoolStatus, desired map[string]any) {
 	set, wanted := planner.FindSet(state, p.Name), regions.VolumesOf(desired)
-	p.OtherVolumes = set != nil && !regions.SameVolumes(regions.VolumesOf(regions.WithVolumes(desired, set.Volumes)), wanted)
+	p.OtherVolumes = set != nil && planner.OtherVolumes(*set, desired)
 	for _, v := range regions.VolumesIn(state, p.Name, p.Want, wanted) {
 		if v.Fit() == "" {
 			continue
@@ -66,7 +62,7 @@ func (f shelf) compare(state regions.ClusterState, p *PoolStatus, desired map[st
 			Class: v.Claim.Class, WantedClass: v.Want.Class, Stage: v.Claim.Resize.Stage, Answer: v.Claim.Resize.Answer,
 		}
 		if remade := set != nil && !p.OtherVolumes; out.Fit == regions.TooSmall {
-			f.grow(&out, v, remade)
+			f.grow(&out, v, remade, planner.NeedsRemount(f.s.topology, state, v, f.s.Time))
 		} else {
 			f.move(&out, remade)
 		}
@@ -75,12 +71,11 @@ func (f shelf) compare(state regions.ClusterState, p *PoolStatus, desired map[st
 }
 
 // grow says what helps a volume that is too small. remade: its StatefulSet has the templates of the topology.
-func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade bool) {
-	resize, pod := v.Claim.Resize, f.s.pod(v.Replica)
-	mounted := pod != nil && pod.Node != ""
+func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade, needsRemount bool) {
+	resize := v.Claim.Resize
 	out.Command, out.next = "quorate apply", "`quorate apply` goes on"
 	switch {
-	case resize.Stage == regions.ResizeInUse, resize.Stage == regions.ResizeOnNode && mounted && f.s.Time.Sub(resize.Since) >= nodePatience:
+	case needsRemount:
 		out.Command, out.stuck = "quorate apply --restart-to-grow", true
 		out.next = "`" + out.Command + "` goes on, and restarts one replica at a time"
 	case !v.Asked() && remade:
