@@ -2,10 +2,7 @@ package fleet
 
 import (
 	"slices"
-	"sync"
 	"testing"
-
-	"quorate.dev/quorate/planner"
 )
 
 // After a crash before or after any write of a run that changes disks, the same command leads to the same disks. Unless all are asked
@@ -35,21 +32,11 @@ func TestCrashWhileDisksChange(t *testing.T) {
 // The same holds for saved plans.
 func TestSavedCrashWhileDisksChange(t *testing.T) {
 	t.Parallel()
-	var saved sync.Map // of a world → the plan that was saved in it
-	begin := func(f *fleet, k kind) *command {
-		in := f.input(k.wanted, "saved")
-		plan := planner.Save(planner.Build(in), in)
-		saved.Store(f, plan)
-		return f.command(in, plan.Plan, "killed")
-	}
 	kinds := diskKinds()[:1]
 	if thorough() {
 		kinds = diskKinds()[:2]
 	}
-	eachCrash(t, kinds, 61, []fault{crashAfter}, begin, func(f *fleet, k kind) {
-		plan, _ := saved.LoadAndDelete(f)
-		f.goOnWith(k.wanted, plan.(*planner.Saved), "again")
-	})
+	eachSavedCrash(t, kinds, 61, []fault{crashAfter}, goOnOnce)
 }
 
 // resizes is an apply from one topology to another, in which so many replicas are taken down. One whose pod is back before its

@@ -18,18 +18,7 @@ func TestSavedChangesOfMembers(t *testing.T) {
 			f.killedWhen(f.command(in, saved.Plan, "killed"), f.anyMember(when))
 			f.goOnWith(to, saved, "again")
 			f.regrouped(to, -1)
-
-			model := New(in.Topology, Assumptions{Restart: 20 * time.Second, UIDs: UIDs(saved)})
-			former, _ := Former(saved, in)
-			former = model.Observe(former)
-			if err := model.Bring(f.t.Context(), former, planner.Build(former)); err != nil {
-				f.t.Fatal(account(err))
-			}
-			err := model.Run(f.t.Context(), model.Observe(in), saved.Plan, "rehearsal", func(rollout.Event) {})
-			members := len(model.database.roll.present())
-			if err != nil || len(model.Broken()) > 0 || members != len(in.Topology.Replicas()) {
-				f.t.Errorf("its rehearsal ends with %d members and %v, and breaks %q", members, account(err), model.Broken())
-			}
+			rehearsesMembers(f.t, saved, in)
 		}
 	}
 	scenarios(t, map[string]func(*fleet){
@@ -37,4 +26,19 @@ func TestSavedChangesOfMembers(t *testing.T) {
 		"remove":       saves(fiveMembers(), threeMembers(), isGone),
 		"decommission": saves(sevenNodes(), fiveNodes(), isLeaving),
 	})
+}
+
+// rehearsesMembers rehearses a saved plan from what it found, which has to end with the members of the topology.
+func rehearsesMembers(t testing.TB, saved *planner.Saved, in planner.Input) {
+	t.Helper()
+	model := New(in.Topology, Assumptions{Restart: 20 * time.Second, UIDs: UIDs(saved)})
+	former, _ := Former(saved, in)
+	former = model.Observe(former)
+	if err := model.Bring(t.Context(), former, planner.Build(former)); err != nil {
+		t.Fatal(account(err))
+	}
+	err := model.Run(t.Context(), model.Observe(in), saved.Plan, "rehearsal", func(rollout.Event) {})
+	if members := len(model.database.roll.present()); err != nil || len(model.Broken()) > 0 || members != len(in.Topology.Replicas()) {
+		t.Errorf("its rehearsal ends with %d members and %v, and breaks %q", members, account(err), model.Broken())
+	}
 }

@@ -13,6 +13,19 @@ import (
 // After a crash at any write of a run of a saved plan, that plan is accepted again and leads to the state to which it
 // would have led.
 func TestSavedCrashAtEveryWrite(t *testing.T) {
+	faults := []fault{crashAfter}
+	if thorough() {
+		faults = append(faults, crashBefore)
+	}
+	eachSavedCrash(t, kinds(), 61, faults, func(world *fleet, k kind, saved *planner.Saved) {
+		world.goOnWith(k.wanted, saved, "again")
+		time.Sleep(time.Minute) // virtual: whoever looks later sees the same
+		world.goOnWith(k.wanted, saved, "more")
+	})
+}
+
+// eachSavedCrash is eachCrash for runs of a plan that was saved right before.
+func eachSavedCrash(t *testing.T, kinds []kind, distance int, faults []fault, goOn func(*fleet, kind, *planner.Saved)) {
 	var saved sync.Map // of a world → the plan that was saved in it
 	begin := func(world *fleet, k kind) *command {
 		in := world.input(k.wanted, "saved")
@@ -20,17 +33,13 @@ func TestSavedCrashAtEveryWrite(t *testing.T) {
 		saved.Store(world, plan)
 		return world.command(in, plan.Plan, "killed")
 	}
-	faults := []fault{crashAfter}
-	if thorough() {
-		faults = append(faults, crashBefore)
-	}
-	eachCrash(t, kinds(), 61, faults, begin, func(world *fleet, k kind) {
+	eachCrash(t, kinds, distance, faults, begin, func(world *fleet, k kind) {
 		plan, _ := saved.LoadAndDelete(world)
-		world.goOnWith(k.wanted, plan.(*planner.Saved), "again")
-		time.Sleep(time.Minute) // virtual: whoever looks later sees the same
-		world.goOnWith(k.wanted, plan.(*planner.Saved), "more")
+		goOn(world, k, plan.(*planner.Saved))
 	})
 }
+
+func goOnOnce(f *fleet, k kind, saved *planner.Saved) { f.goOnWith(k.wanted, saved, "again") }
 
 // goOnWith runs what is left of a saved plan. Nothing may have moved.
 func (f *fleet) goOnWith(w wanted, saved *planner.Saved, id string) {
