@@ -32,7 +32,9 @@ func (p *primary) start(t *testing.T) {
 		t.Fatal(err)
 	}
 	for deadline := time.Now().Add(10 * time.Second); ; {
-		if p.address, err = server.Listen(t.Context(), p.address); err == nil {
+		address, err := server.Listen(t.Context(), p.address)
+		if err == nil {
+			p.address = address
 			break
 		}
 		if time.Now().After(deadline) {
