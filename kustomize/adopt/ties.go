@@ -153,7 +153,8 @@ func (w *way) checkRegions() {
 		switch other, known := first[is]; {
 		case is == "":
 		case known && other.Region != c.Region:
-			w.refuse(c.Name, "its nodes are in region %s, like those of %s, so both fail together: give them the same region", is, other.Name)
+			w.refuse(c.Name, "its nodes are in region %s, like those of %s, so both fail together: give them the same region", is,
+				other.Name)
 		case !known && is != c.Region:
 			w.note("%s: its nodes say that they are in region %s, and you call that %s", c.Name, regions.InLine(is), c.Region)
 			fallthrough
