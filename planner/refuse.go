@@ -42,7 +42,7 @@ func clusterChecks(s *site) []func(*picture, *draft, *site) {
 	return []func(*picture, *draft, *site){
 		refuseMovedNamespace, refuseEmptiedMembers, refuseMovedZone, refuseChangedSecurity, refuseOtherIssuer, refuseNeighbours,
 		refuseDroppedObjects, refuseScaleIn, refuseLeftClaims, refuseOnDelete, refuseTakeUp, checkLocality, noteHistory, checkNotLooked,
-		refuseOverOwn,
+		refuseOverOwn, checkDeleted,
 	}
 }
 

@@ -23,7 +23,8 @@ type cluster struct {
 	version       int // resourceVersion, one counter for the cluster
 	namespace     bool
 	sets          map[string]*set
-	ending        []string                            // sets that are being deleted without their pods
+	ending        map[string]map[string]any           // sets that are being deleted without their pods, as the API server still has them
+	collectorAway bool                                // the garbage collector does nothing
 	installed     map[string]int                      // how many sets there have been with a name
 	templates     map[string][]regions.VolumeTemplate // of the last set with a name
 	former        map[string][]regions.Revision       // of sets that were deleted without their pods, by the set
@@ -231,7 +232,7 @@ func (c *cluster) show() regions.ClusterState {
 	state := regions.ClusterState{
 		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodes(),
 		Namespace: c.declared().Namespace, NamespaceExists: c.namespace, NamespaceTerminating: c.leaving,
-		Seen: map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(slices.Values(c.ending)),
+		Seen: map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(maps.Keys(c.ending)),
 	}
 	for _, s := range c.sortedSets() {
 		state.StatefulSets = append(state.StatefulSets, s.state())

@@ -31,6 +31,10 @@ func (c *cluster) compare(object map[string]any) regions.ObjectState {
 	if s := c.sets[ref.Name]; ref.Is("StatefulSet") && s != nil {
 		live = setObject(s.object, s.spec.template, s.spec.replicas)
 		state.After = setObject(object, templateOf(object), s.spec.replicas)
+	} else if ending := c.ending[ref.Name]; ref.Is("StatefulSet") && ending != nil {
+		live = ending
+		state.After = setObject(object, templateOf(object), ending["spec"].(map[string]any)["replicas"].(int))
+		state.After["metadata"] = ending["metadata"]
 	}
 	state.Live, state.Rejected = live, rejected(ref, live, regions.WithVolumes(state.After, regions.VolumesOf(live)))
 	return state

@@ -106,7 +106,7 @@ func (f *Fleet) want(topology *regions.Topology) {
 			Fleet: f, name: c.Name, uid: "uid-" + c.Name, region: topology.RegionOf(c.Name), version: 100,
 			sets: map[string]*set{}, pods: map[string]*pod{}, claims: map[string]*claim{}, going: map[string]goingClaim{},
 			keptClaims: map[string]*claim{}, volumes: map[string]*volume{},
-			installed: map[string]int{}, templates: map[string][]regions.VolumeTemplate{},
+			installed: map[string]int{}, ending: map[string]map[string]any{}, templates: map[string][]regions.VolumeTemplate{},
 			objects: map[regions.ObjectRef]map[string]any{}, history: map[int]picture{}, found: c,
 		}
 		made := f.clusters[c.Name]

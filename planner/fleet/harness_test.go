@@ -83,6 +83,9 @@ func (f *fleet) input(w wanted, id string) planner.Input {
 	topology := w.topology(f.t)
 	in := planner.Input{Topology: topology, Profile: w.loadProfile(f.t), Desired: desired(topology, f.opts)}
 	in = f.Observe(in)
+	for until := in.Now.Add(planner.GoesWithin); len(planner.Fleeting(in)) > 0 && in.Now.Before(until); in = f.Observe(in) {
+		time.Sleep(time.Second)
+	}
 	if planner.NeedsFormer(in) {
 		in.Former, in.FormerUntried = f.former(in)
 	}

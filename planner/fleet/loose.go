@@ -3,6 +3,7 @@ package fleet
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -37,6 +38,37 @@ func (s *set) vanish() {
 	delete(s.sets, s.setName)
 	maps.DeleteFunc(s.objects, func(ref regions.ObjectRef, _ map[string]any) bool {
 		return ref.Is("StatefulSet") && ref.Name == s.setName
+	})
+}
+
+// collectorTime is the longest time that the garbage collector usually takes to let go of what a StatefulSet owned.
+const collectorTime = 3 * time.Second
+
+// orphan deletes a set around its pods. The API server has the object until the garbage collector has let go of them.
+func (s *set) orphan() {
+	c := s.cluster
+	object := setObject(s.object, s.spec.template, s.spec.replicas)
+	metadata := maps.Clone(object["metadata"].(map[string]any))
+	metadata["deletionTimestamp"], metadata["finalizers"] = c.now().UTC().Format(time.RFC3339), []any{"orphan"}
+	object["metadata"] = metadata
+	s.vanish()
+	s.letGo()
+	c.ending[s.setName] = object
+	c.touch()
+	s.collect()
+}
+
+// collect ends the deletion of a set after a while.
+func (s *set) collect() {
+	c := s.cluster
+	c.after(c.some(collectorTime), func() {
+		if c.collectorAway {
+			s.collect()
+			return
+		}
+		delete(c.ending, s.setName)
+		s.leaveRevisions()
+		c.touch()
 	})
 }
 

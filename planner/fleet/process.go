@@ -211,7 +211,7 @@ func (p setsPort) Install(ctx context.Context, cluster string, object map[string
 	return p.write(ctx, c, "install", func() error {
 		p.permitted(cluster, "install")
 		name := planner.RefOf(object).Name
-		if slices.Contains(c.ending, name) {
+		if c.ending[name] != nil {
 			p.violation("%s is created in %s before the former one is gone", name, cluster)
 			return nil
 		}

@@ -13,9 +13,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// collectorTime is the longest time that the garbage collector takes to let go of what a StatefulSet owned.
-const collectorTime = 3 * time.Second
-
 type resizingPort struct{ *run }
 
 // Grow has exactly the claim that was seen ask for another size.
@@ -78,15 +75,7 @@ func (p resizingPort) Orphan(ctx context.Context, cluster string, seen regions.S
 		p.permitted(cluster, "orphan "+seen.Name)
 		p.checkOrphaned(s)
 		p.logf("  [%s] deletes StatefulSet %s of %s, and leaves its pods", p.id, seen.Name, cluster)
-		s.vanish()
-		s.letGo()
-		c.ending = append(slices.Clone(c.ending), s.setName)
-		c.touch()
-		c.after(c.some(collectorTime), func() {
-			c.ending = slices.DeleteFunc(slices.Clone(c.ending), func(name string) bool { return name == s.setName })
-			s.leaveRevisions()
-			c.touch()
-		})
+		s.orphan()
 		return nil
 	})
 }

@@ -114,6 +114,25 @@ func (f *fleet) podsEndWithoutSet(w wanted, ordinals []int, killed bool) {
 	assert.Equal(f.t, len(f.claimsWhere(hasGrown)), 5)
 }
 
+// The next command begins while the StatefulSet that a killed run has deleted is still there, as after a kill on the same machine.
+func TestARunIsKilledWhileItsSetEnds(t *testing.T) {
+	t.Parallel()
+	w := fiveNodes()
+	for _, cluster := range []string{"east", "west", "north"} {
+		t.Run(cluster, func(t *testing.T) {
+			onDisks(t, whileMounted, w, func(f *fleet) {
+				before, large, c := f.uids(), w.sized("2Gi"), f.clusters[cluster]
+				f.do(func() { c.collectorAway = true })
+				f.killedWhen(f.prepare(large, "killed"), func() bool { return len(c.ending) > 0 })
+				f.do(func() { f.after(time.Minute, func() { c.collectorAway = false }) })
+				f.must(f.prepare(large, "again"))
+				f.fitted(large)
+				f.samePods(before)
+			})
+		})
+	}
+}
+
 // A saved plan is run, killed while a StatefulSet is gone, and run again.
 func TestASavedGrowthGoesOn(t *testing.T) {
 	t.Parallel()

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"maps"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -72,8 +73,29 @@ func lister[T runtime.Object](
 	}
 }
 
-// list reads every resource at its latest resourceVersion, all at once.
+// list reads every resource at its latest resourceVersion, all at once. The lists are not of one instant: if a StatefulSet came or went
+// between them, they are read again, since pods that run on would seem to go with their owner.
 func (w workloads) list(ctx context.Context, namespace string) (listing, error) {
+	l, err := w.listOnce(ctx, namespace)
+	if err != nil || !l.lacksOwner() {
+		return l, err
+	}
+	return w.listOnce(ctx, namespace)
+}
+
+// lacksOwner reports whether a pod or a revision that is not being deleted belongs to a StatefulSet that the listing does not have.
+func (l listing) lacksOwner() bool {
+	lacks := func(object metav1.Object) bool {
+		owner := metav1.GetControllerOf(object)
+		return owner != nil && owner.Kind == "StatefulSet" && owner.APIVersion == appsv1.SchemeGroupVersion.String() &&
+			object.GetDeletionTimestamp() == nil &&
+			!slices.ContainsFunc(l.sets, func(set *appsv1.StatefulSet) bool { return set.UID == owner.UID })
+	}
+	return slices.ContainsFunc(l.pods, func(p *corev1.Pod) bool { return lacks(p) }) ||
+		slices.ContainsFunc(l.revisions, func(r *appsv1.ControllerRevision) bool { return lacks(r) })
+}
+
+func (w workloads) listOnce(ctx context.Context, namespace string) (listing, error) {
 	resources := w.resources(namespace)
 	parts := make([]listing, len(resources))
 	tasks := make([]func() error, len(resources))

@@ -135,6 +135,32 @@ func (b *bank) awaitRefusal(code string, clusters ...string) {
 	b.expect(12, "apply", "--auto-approve")
 }
 
+// patchesOwn patches the StatefulSet or the Service that has the deployment's name.
+func (b *bank) patchesOwn(cluster, resource, patch string) {
+	b.t.Helper()
+	client := b.sandbox.clients[cluster].CoreV1().RESTClient()
+	if resource == "statefulsets" {
+		client = b.sandbox.clients[cluster].AppsV1().RESTClient()
+	}
+	request := client.Patch(types.StrategicMergePatchType).Namespace(b.settings.Name).Resource(resource).Name(b.settings.Name)
+	assert.NilError(b.t, request.Body([]byte(patch)).Do(b.t.Context()).Error())
+}
+
+// keeps puts a finalizer on that object, so that it stays once it is deleted.
+func (b *bank) keeps(cluster, resource string) {
+	b.t.Helper()
+	b.patchesOwn(cluster, resource, `{"metadata": {"finalizers": ["example.com/slow"]}}`)
+}
+
+// outlasts runs a command, lets that object go once the command waits for it, and expects success.
+func (b *bank) outlasts(cluster, resource string, args ...string) {
+	b.t.Helper()
+	run := b.start(args...)
+	run.WaitFor(b.t, "", "example.com/slow")
+	b.patchesOwn(cluster, resource, `{"metadata": {"$deleteFromPrimitiveList/finalizers": ["example.com/slow"]}}`)
+	assert.Equal(b.t, run.Wait(), 0, run.Output())
+}
+
 // killedAfter kills a command as soon as an API server has answered a kind of request (requestKind) with this status, before it hears so.
 func (b *bank) killedAfter(kind string, status int, args ...string) {
 	b.t.Helper()

@@ -54,6 +54,18 @@ func TestDisksGrow(t *testing.T) {
 
 	b.expect(0, "scale", "use1=4", "--auto-approve")
 	assert.Equal(t, b.claimSizes()["use1/datadir-grows-3"], "4Gi of 4Gi")
+	b.makesAnewWhatIsBeingDeleted()
+}
+
+// makesAnewWhatIsBeingDeleted: a dry run finds nothing to change in any object that a finalizer keeps, as in a StatefulSet that goes.
+func (b *bank) makesAnewWhatIsBeingDeleted() {
+	b.t.Helper()
+	services := b.sandbox.clients["euw1"].CoreV1().Services(b.settings.Name)
+	b.keeps("euw1", "services")
+	assert.NilError(b.t, services.Delete(b.t.Context(), b.settings.Name, metav1.DeleteOptions{}))
+	b.outlasts("euw1", "services", "apply", "--auto-approve")
+	_, err := services.Get(b.t.Context(), b.settings.Name, metav1.GetOptions{})
+	assert.NilError(b.t, err)
 }
 
 // refusesToGrow: the last cluster's class allows no expansion, a quota has room for one claim but not for three, the size is smaller.
@@ -95,6 +107,7 @@ func (b *bank) stopsAtTheFifth() {
 }
 
 // growsThoughKilled: a saved plan is killed after a claim's patch, after a StatefulSet's deletion, and after the next one is created.
+// The last run begins while a StatefulSet that was deleted is still there.
 func (b *bank) growsThoughKilled() {
 	b.t.Helper()
 	saved := filepath.Join(b.dir, "grow.json")
@@ -102,8 +115,9 @@ func (b *bank) growsThoughKilled() {
 	b.killedAfter("PATCH persistentvolumeclaims", http.StatusOK, "apply", saved, "--auto-approve")
 	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", saved, "--auto-approve")
 	b.killedAfter("PATCH statefulsets", http.StatusCreated, "apply", saved, "--auto-approve")
+	b.keeps("use1", "statefulsets")
 	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", "--auto-approve")
-	b.expect(0, "apply", saved, "--auto-approve")
+	b.outlasts("use1", "statefulsets", "apply", saved, "--auto-approve")
 }
 
 // takesUpWhatGrewByHand: the plan offers the line for the file, and with it only the StatefulSets are made anew.

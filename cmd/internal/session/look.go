@@ -116,16 +116,12 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	if compare && !w.Given.ReadOnly {
 		w.ReadSecrets() // what is planned may be run
 	}
-	out, err := widening{w}.observe(ctx, observeEach(ctx, w, regions.ClusterNames(regions.Staying(w.Topology)), compare))
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
+	out, err := observeAll(ctx, w, compare)
+	if err != nil || !compare {
+		return out, err
 	}
-	if err != nil {
+	if out, err = outlast(ctx, w, out); err != nil {
 		return nil, err
-	}
-	out = planner.Heard(w.Topology, w.Given.Without, out)
-	if !compare {
-		return out, nil
 	}
 	w.askCA(ctx, out)
 	if planner.MarkTrust(planner.Staying(w.Input(out))) {
@@ -141,6 +137,18 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	questions{w}.askBackup(ctx, out)
 	AskStorage(ctx, w, out)
 	return out, nil
+}
+
+// observeAll asks the clusters of the topology, and those that leave it.
+func observeAll(ctx context.Context, w *Clusters, compare bool) ([]planner.Observation, error) {
+	out, err := widening{w}.observe(ctx, observeEach(ctx, w, regions.ClusterNames(regions.Staying(w.Topology)), compare))
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return planner.Heard(w.Topology, w.Given.Without, out), nil
 }
 
 // observeEach asks these clusters at once.

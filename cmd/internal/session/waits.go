@@ -133,6 +133,27 @@ func Outwait(ctx context.Context, s *Session, w *Clusters, observed []planner.Ob
 	return observed, nil
 }
 
+// outlast looks at the clusters again and again while objects of the overlays are being deleted, unless the caller has little patience.
+// It returns what it saw last.
+func outlast(ctx context.Context, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
+	said := &notices{out: w.Narration}
+	for until := w.Now().Add(planner.GoesWithin); w.Patience == 0 && w.Now().Before(until); {
+		awaited := strings.Join(planner.Fleeting(w.Input(observed)), "; ")
+		if awaited == "" {
+			break
+		}
+		said.change(fmt.Sprintf("waiting until %s, at most %s", awaited, planner.GoesWithin))
+		if !passes(ctx, time.Second) {
+			return nil, context.Cause(ctx)
+		}
+		var err error
+		if observed, err = observeAll(ctx, w, true); err != nil {
+			return nil, err
+		}
+	}
+	return observed, nil
+}
+
 // passes tells whether the time passes before ctx is done.
 func passes(ctx context.Context, d time.Duration) bool {
 	select {

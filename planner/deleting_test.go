@@ -1,0 +1,82 @@
+package planner_test
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// An object that is being deleted is waited for. No plan is made around a StatefulSet that is neither there nor gone.
+func TestObjectsThatAreBeingDeleted(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 1, 3, 0, 0, 0, time.UTC)
+	deleted := func(kind string, ago time.Duration) func(*planner.Observation) {
+		return eachOfKind(kind, func(o *regions.ObjectState) {
+			o.Live, o.After = deletedAt(o.Live, now.Add(-ago)), deletedAt(o.After, now.Add(-ago))
+		})
+	}
+	unlisted := func(o *planner.Observation) { o.State.StatefulSets = nil }
+	for name, test := range map[string]struct {
+		edits               []func(*planner.Observation)
+		waits, early, noted bool
+	}{
+		"nothing is deleted":             {},
+		"a set was deleted just now":     {edits: edits(deleted("StatefulSet", 0), unlisted), waits: true, early: true},
+		"a set was deleted long ago":     {edits: edits(deleted("StatefulSet", time.Hour), unlisted), waits: true, early: true},
+		"a set went after it was listed": {edits: edits(deleted("StatefulSet", 0)), waits: true, early: true},
+		"only the comparison has a set":  {edits: edits(unlisted), waits: true, early: true},
+		"only the list has a set": {
+			edits: edits(eachOfKind("StatefulSet", func(o *regions.ObjectState) { o.Live = nil })), waits: true, early: true,
+		},
+		"only the list has a set that ends": {
+			edits: edits(eachOfKind("StatefulSet", func(o *regions.ObjectState) { o.Live = nil }), unlisted,
+				func(o *planner.Observation) { o.State.Ending = []string{"bank"} }),
+			waits: true, early: true,
+		},
+		"a Service was deleted just now": {edits: edits(deleted("Service", time.Second)), waits: true, noted: true},
+		"a Service was deleted long ago": {edits: edits(deleted("Service", time.Hour)), noted: true},
+		"its namespace goes":             {edits: edits(deleted("StatefulSet", 0), namespaceGoes), noted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := installed(t, deployment(t, "cockroachdb", three, promised)).input()
+			in.Now = now
+			usual := len(planner.Build(in).Notes)
+			for _, edit := range test.edits {
+				edit(&in.Observed[1])
+			}
+			p := planner.Build(in)
+			assert.Equal(t, len(planner.Fleeting(in)) > 0, test.waits)
+			assert.Equal(t, p.Early(), test.early, "%v", p.Refusals)
+			if !test.early {
+				assert.DeepEqual(t, refused(p), []string(nil))
+				assert.Equal(t, len(p.Notes) > usual, test.noted, "%q", p.Notes)
+			}
+		})
+	}
+}
+
+func edits(all ...func(*planner.Observation)) []func(*planner.Observation) { return all }
+
+func namespaceGoes(o *planner.Observation) { o.State.NamespaceTerminating = true }
+
+func eachOfKind(kind string, edit func(*regions.ObjectState)) func(*planner.Observation) {
+	return func(o *planner.Observation) {
+		for i := range o.Objects {
+			if o.Objects[i].Ref.Kind == kind {
+				edit(&o.Objects[i])
+			}
+		}
+	}
+}
+
+func deletedAt(object map[string]any, at time.Time) map[string]any {
+	out, metadata := maps.Clone(object), maps.Clone(object["metadata"].(map[string]any))
+	metadata["deletionTimestamp"], metadata["finalizers"] = at.Format(time.RFC3339), []any{"example.com/slow"}
+	out["metadata"] = metadata
+	return out
+}
