@@ -103,7 +103,7 @@ func crampedMembers(pic *picture) []cramped {
 	for _, p := range pic.pools() {
 		if quota := quotaIn(pic, p.template); !p.site.away() {
 			for _, id := range p.firstReplicas(p.members) {
-				planned[Host(pic.Topology, id)] = quota
+				planned[hostNow(pic, id)] = quota
 			}
 		}
 	}

@@ -50,6 +50,11 @@ func HostNow(t *regions.Topology, state regions.ClusterState, id regions.Replica
 	return cmp.Or(HostsNow(t, state)[id], Host(t, id))
 }
 
+// hostNow does the same for a plan, which may give the replica another name.
+func hostNow(pic *picture, id regions.ReplicaID) string {
+	return HostNow(pic.Topology, pic.seen(id.Cluster).State, id)
+}
+
 // HostIn does the same from the replica's pod alone.
 func HostIn(t *regions.Topology, id regions.ReplicaID, pod map[string]any) string {
 	c, _ := t.ClusterByName(id.Cluster)

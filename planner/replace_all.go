@@ -156,8 +156,9 @@ func refuseNoNewDisks(pic *picture, d *draft, due []replacement) {
 
 // used returns the bytes of data that the database says the replica has; 0 if it was not asked.
 func (r replacement) used() (bytes int64) {
+	host := hostNow(r.picture, r.id())
 	for _, disk := range r.Room.Disks {
-		if disk.Host == Host(r.Topology, r.id()) {
+		if disk.Host == host {
 			bytes += disk.Used
 		}
 	}

@@ -43,15 +43,29 @@ func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBac
 		}
 		return way.found(runs, states)
 	}
-	runs = slices.DeleteFunc(runs, func(r KnownRun) bool { return r.ID != run && (r.Topology == "" || r.Doubt != "") })
-	if len(runs) == 0 {
+	certain := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool { return r.ID != run && (r.Topology == "" || r.Doubt != "") })
+	if len(certain) == 0 {
 		return WayBack{}, errNoWayBack
 	}
-	way, err := wayTo(runs, run, resized)
-	if err != nil {
+	way, err := wayTo(certain, run, resized)
+	switch {
+	case errors.Is(err, errNoWayBack):
+		return WayBack{}, onlyInDoubt(runs, certain[0])
+	case err != nil:
 		return WayBack{}, err
 	}
-	return way.found(runs, states)
+	return way.found(certain, states)
+}
+
+// onlyInDoubt returns the error for records without a certain way back. It names a run that would be one if more clusters knew of it, as
+// when the last run has added most of them.
+func onlyInDoubt(runs []KnownRun, last KnownRun) error {
+	for _, r := range runs {
+		if r.Doubt != "" && r.Topology != "" && r.Outcome == OutcomeDone && !r.Untried && r.Sets != last.Sets {
+			return fmt.Errorf("the run to go back to would be %s, but %s", InLine(r.ID), r.Doubt)
+		}
+	}
+	return errNoWayBack
 }
 
 // found returns the way back with the remaining fields filled in.

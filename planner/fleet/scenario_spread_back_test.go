@@ -4,6 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/regions"
 )
 
 // renamedAt returns a condition: the others look for so many members under their names in the zone. It is asked under the lock.
@@ -33,6 +37,27 @@ func TestSpreadIsTakenBack(t *testing.T) {
 			f.settled(w.from)
 			f.knownAs(w.from)
 		}
+	}
+	scenarios(t, all)
+}
+
+// Only one cluster of three knows the run before the spread, so a rollback has to be told of it. It leads back until a member has joined.
+func TestRollbackWhileSpreading(t *testing.T) {
+	all := map[string]func(*fleet){}
+	for name, w := range map[string]way{"etcd": wayOf(adoptedEtcd(3), 1, 1, 1), "nodes": wayOf(adoptedNodes(3), 2, 2, 1)} {
+		killed := func(f *fleet, renamed int) (former string) {
+			f.adopts(w.from)
+			way, _ := regions.LatestTopology(states(f.input(w.from, "look")), f.now())
+			f.killedWhen(f.prepare(w.to, "spread"), f.renamedAt(renamed))
+			_, err := regions.FindWayBack(states(f.input(w.to, "look")), "", f.now())
+			assert.ErrorContains(f.t, err, "be "+way.To.ID)
+			return way.To.ID
+		}
+		all[name+" while they are renamed"] = func(f *fleet) {
+			f.must(f.rollback(w.to, killed(f, 2), "back"))
+			f.knownAs(w.from)
+		}
+		all[name+" after one has joined"] = func(f *fleet) { f.isRefused(f.rollback(w.to, killed(f, 5), "back"), "names-not-unique") }
 	}
 	scenarios(t, all)
 }
@@ -79,4 +104,15 @@ func TestSpreadRepairsWithoutTheZone(t *testing.T) {
 		f.failsAt(f.prepare(w.to, "early"), "before/reach")
 		f.knownAs(w.from)
 	})
+}
+
+// The database tells of its disks by the names that its members have now, and not by those that the plan gives them.
+func TestRoomIsJudgedByPresentNames(t *testing.T) {
+	scenarios(t, map[string]func(*fleet){"fewer, and renamed": func(f *fleet) {
+		from := adoptedNodes(5)
+		f.adopts(from)
+		f.do(func() { f.cockroachDB().filled = 0.8 })
+		f.isRefused(f.prepare(adoptedNodes(3), "fewer"), "no-room")
+		f.isRefused(f.prepare(adoptedNodes(3).renamed(), "renamed"), "no-room")
+	}})
 }
