@@ -103,6 +103,15 @@ func restartToGrow(in *planner.Input) { in.RestartToGrow = true }
 // inEach returns the IDs of a step in all clusters.
 func inEach(step string) string { return "use1/" + step + " usw1/" + step + " euw1/" + step }
 
+func TestSizeAndClassOnRecord(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "cockroachdb")
+	s.want.Size, s.want.Class, s.wish = "5Gi", "nvme", func(in *planner.Input) { in.NewDisks = true }
+	assert.DeepEqual(t, planner.WhatChanges(s.in(), s.plan()), []regions.Change{
+		{Kind: regions.ChangeStorage, From: "ssd", To: "nvme"}, {Kind: regions.ChangeStorage, From: "10Gi", To: "5Gi"},
+	})
+}
+
 func TestCourseOfGrowth(t *testing.T) {
 	t.Parallel()
 	grown, anew := inEach("grow/data-bank-0"), inEach("remake/bank")

@@ -88,10 +88,11 @@ func (c *changed) byVolumes() {
 			continue
 		}
 		for i, now := range regions.VolumesOf(regions.WithVolumes(p.site.desiredSet(p.name), p.liveVolumes())) {
-			switch want := p.wantedVolumes()[i]; {
-			case now.Class != want.Class:
+			want := p.wantedVolumes()[i]
+			if now.Class != want.Class {
 				c.add(regions.Change{Kind: regions.ChangeStorage, From: now.Class, To: want.Class})
-			case now.Size != want.Size:
+			}
+			if now.Size != want.Size {
 				c.add(regions.Change{Kind: regions.ChangeStorage, From: now.Size, To: want.Size})
 			}
 		}
