@@ -40,6 +40,9 @@ func sayExposed(f Facts) (what, next string) {
 		promise = f.WhileUpdating
 	}
 	text := fmt.Sprintf("A %s can no longer be lost: %s", promise, f.reasons())
+	if len(f.Down)+len(f.Replace)+len(f.Evacuated) == 0 { // nothing has failed, so perhaps it never could
+		text = fmt.Sprintf("A %s cannot be lost now: %s", promise, f.reasons())
+	}
 	if f.Run != nil {
 		text += "; the run at work waits until it can"
 	}

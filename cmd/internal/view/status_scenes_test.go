@@ -41,6 +41,12 @@ func stateScenes() map[string]stateScene {
 			s.down("usw1", 0, 2)
 			s.in("usw1").State.Pods[2].Phase = "Pending"
 		}},
+		"exposed-before-others-join": {condition.Exposed, func(s *scene) {
+			for _, cluster := range []string{"usw1", "euw1"} {
+				state := &s.in(cluster).State
+				state.Pods, state.Claims, state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition = nil, nil, 0, 0
+			}
+		}},
 		"exposed-by-many": {condition.Exposed, func(s *scene) { s.down("usw1", 0, 1, 2) }},
 		"exposed-after-a-failure": {condition.Exposed, func(s *scene) {
 			s.run("quorate apply", regions.OutcomeFailed, version())
