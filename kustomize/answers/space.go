@@ -19,6 +19,9 @@ type Space struct {
 	Alarm bool
 }
 
+// Alarmed reports whether a member knows of the alarm.
+func Alarmed(m Space) bool { return m.Alarm }
+
 // ReadSpace reads what a database printed about the size of its members. Those that did not answer are missing.
 func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
 	alarm, err := regexp.Compile(how.Alarm)

@@ -26,11 +26,9 @@ func disarmAction(b stepBase) action {
 	return disarmStep{b, *b.Profile.Hooks.Space}
 }
 
-func alarmed(m answers.Space) bool { return m.Alarm }
-
 func (s disarmStep) satisfied(ctx context.Context) (bool, string) {
 	members, missing := s.members(ctx, s.observeAll(ctx, s.clusters()))
-	return len(missing) == 0 && !slices.ContainsFunc(members, alarmed), "it is not raised"
+	return len(missing) == 0 && !slices.ContainsFunc(members, answers.Alarmed), "it is not raised"
 }
 
 // members asks one replica of every cluster how large the data of the members is, and says of which ones that is not known.
@@ -63,7 +61,7 @@ func (s disarmStep) perform(ctx context.Context) error {
 		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
 			v := s.observeAll(ctx, s.clusters())
 			members, missing := s.members(ctx, v)
-			if len(missing) > 0 || !slices.ContainsFunc(members, alarmed) {
+			if len(missing) > 0 || !slices.ContainsFunc(members, answers.Alarmed) {
 				return missing, nil
 			}
 			if at := slices.IndexFunc(members, func(m answers.Space) bool { return !m.HasRoom(m.Quota) }); at >= 0 {

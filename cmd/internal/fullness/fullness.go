@@ -85,7 +85,7 @@ func Of(t *regions.Topology, hooks kustomize.Hooks, heard []Heard, silent []stri
 			}
 		}
 		if len(own) > 0 {
-			words = append(words, own[max(0, slices.IndexFunc(own, alarmed))])
+			words = append(words, own[max(0, slices.IndexFunc(own, answers.Alarmed))])
 		}
 	}
 	all = append(all, r.addSilent(t, silent, hooks.Space != nil)...)
@@ -99,8 +99,6 @@ func Of(t *regions.Topology, hooks kustomize.Hooks, heard []Heard, silent []stri
 	}
 	return r
 }
-
-func alarmed(m answers.Space) bool { return m.Alarm }
 
 func fuller(a, b Figure) int {
 	return cmp.Compare(float64(b.Used)/float64(b.Of), float64(a.Used)/float64(a.Of))
