@@ -78,9 +78,11 @@ func grow(pic *picture, d *draft) {
 	}
 }
 
-// downOnNode reports whether a replica does not serve although a node has its volumes. A full disk may be why.
+// downOnNode reports whether a replica does not serve although a node has its volumes. A full disk may be why. A pod that is on its way
+// out counts as none: its replica has to be brought back first.
 func downOnNode(pic *picture, id regions.ReplicaID) bool {
-	return !pic.serves(id) && Mounted(poolNamed(pic, id).site.state, id)
+	p := poolNamed(pic, id)
+	return !pic.serves(id) && Mounted(p.site.state, id) && !p.pod(id.Ordinal).Terminating && id.Ordinal < p.replicas()
 }
 
 // toRemount returns the replicas that are restarted unless their file systems have grown by then. One without a pod is among them: its

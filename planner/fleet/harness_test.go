@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,6 +69,8 @@ type fleet struct {
 	// diedHere says that the run which goes on knows that the former one died, and does not wait for its Leases to
 	// expire.
 	diedHere bool
+	// unwinding are the runs that have not returned yet.
+	unwinding sync.WaitGroup
 }
 
 // prepare plans what is wanted, based on what is there now.
@@ -140,7 +143,29 @@ func (c *command) execute() error {
 			on(e)
 		}
 	}
-	return rollout.Run(c.ctx, c.fleet.watching(c.ports()), c.work, c.plan)
+	ports, ended := c.fleet.watching(c.ports()), make(chan error, 1)
+	c.fleet.unwinding.Go(func() { ended <- rollout.Run(c.ctx, ports, c.work, c.plan) })
+	return c.untilEnd(ended)
+}
+
+// untilEnd waits for the end of a run. One that was killed may go on trying what it does even after an abort, without any effect: the
+// next command does not wait for that, and finds pods and StatefulSets that are still on their way out.
+func (c *command) untilEnd(ended <-chan error) error {
+	select {
+	case err := <-ended:
+		return err
+	case <-c.ctx.Done():
+	}
+	dead := false
+	if c.Fleet.look(func() { dead = c.dead }); !dead {
+		return <-ended
+	}
+	select {
+	case err := <-ended:
+		return err
+	case <-time.After(100 * time.Millisecond):
+		return errCrash
+	}
 }
 
 // release prepares a run of `quorate release`, or one that takes a release back.
@@ -168,6 +193,7 @@ func simulate(t *testing.T, opts options, scenario func(*fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		f := &fleet{Fleet: newFleet(nil, opts, want(imageOne).topology(t)), t: t}
+		defer f.unwinding.Wait()
 		scenario(f)
 		f.mu.Lock()
 		defer f.mu.Unlock()
