@@ -123,6 +123,10 @@ func TestLiveLayout(t *testing.T) {
 		{"an absent pod is a member still", func(s *ClusterState) {
 			s.Pods = s.Pods[:1]
 		}, "use1/bank-0 use1/bank-1 use1/bank-2", []string{"us-east1-b", "us-east1-c", "us-east1-d"}},
+		{"an absent pod is not expected where another one has taken its declared zone", func(s *ClusterState) {
+			s.Pods = s.Pods[:2]
+			s.Pods[1].Zone = "us-east1-d"
+		}, "use1/bank-0 use1/bank-1 use1/bank-2", []string{"us-east1-b", "us-east1-d", "us-east1-c"}},
 		{"a node without label is in an unknown zone", func(s *ClusterState) {
 			s.Nodes = nil
 		}, "use1/bank-0 use1/bank-1 use1/bank-2", []string{"us-east1-b", "us-east1-c", ""}},

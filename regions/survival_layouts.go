@@ -132,7 +132,15 @@ func liveMembers(t *Topology, replicas []Replica, state ClusterState) []Member {
 	out := make([]Member, len(replicas))
 	for i, r := range replicas {
 		out[i] = liveMember(t, r, state)
-		taken[out[i].Zone]++
+	}
+	if c, _ := t.ClusterByName(state.Cluster); !t.SetPerZone() {
+		giveWay(out, slices.DeleteFunc(slices.Clone(c.Zones), func(zone string) bool {
+			_, hasNode := taken[zone]
+			return !hasNode && len(state.Nodes) > 0
+		}))
+	}
+	for _, m := range out {
+		taken[m.Zone]++
 	}
 	delete(taken, "")
 	zones := slices.Sorted(maps.Keys(taken))
@@ -143,6 +151,26 @@ func liveMembers(t *Topology, replicas []Replica, state ClusterState) []Member {
 		}
 	}
 	return out
+}
+
+// giveWay moves each member without a node from the zone in which it is declared to one of these that has fewer members, if any has.
+// Schedulers spread pods over the zones, but not in the order of their ordinals.
+func giveWay(members []Member, zones []string) {
+	taken := map[string]int{}
+	for _, m := range members {
+		taken[m.Zone]++
+	}
+	for i := range members {
+		m := &members[i]
+		if m.Node != "" || m.Zone == "" || len(zones) == 0 {
+			continue
+		}
+		if least := slices.MinFunc(zones, func(a, b string) int { return cmp.Compare(taken[a], taken[b]) }); taken[least] < taken[m.Zone]-1 {
+			taken[m.Zone]--
+			taken[least]++
+			m.Zone = least
+		}
+	}
 }
 
 func liveMember(t *Topology, r Replica, state ClusterState) Member {
