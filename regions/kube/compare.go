@@ -73,14 +73,28 @@ func (c comparison) unknownKind(t target) regions.ObjectState {
 	}
 }
 
-func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (regions.ObjectState, error) {
-	live, err := c.get(ctx, t)
-	if err != nil {
-		return regions.ObjectState{}, err
+// compareTries is how often an object is compared while others write it.
+const compareTries = 3
+
+// compare reads an object and has its dry run made. If somebody wrote in between, that would look like a change of the apply.
+func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (state regions.ObjectState, err error) {
+	for try, moved := 0, true; try < compareTries && moved && err == nil; try++ {
+		var live *unstructured.Unstructured
+		if live, err = c.get(ctx, t); err == nil {
+			state, moved, err = c.compareWith(ctx, t, live, takeFrom)
+		}
 	}
-	state := regions.ObjectState{Ref: t.ref}
+	return state, err
+}
+
+// compareWith also reports whether the dry run found another version of the object than the given one (nil: none).
+func (c comparison) compareWith(
+	ctx context.Context, t target, live *unstructured.Unstructured, takeFrom []string,
+) (state regions.ObjectState, moved bool, err error) {
+	state = regions.ObjectState{Ref: t.ref}
+	version := ""
 	if live != nil {
-		state.Live = c.presentable(live)
+		state.Live, version = c.presentable(live), live.GetResourceVersion()
 	}
 	asking, said := collecting(ctx)
 	var result dryRunResult
@@ -88,11 +102,12 @@ func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (r
 		result, err = c.dryRun(asking, t, ours(withVolumesOf(t.object, live), live), live, ManagerQuorate)
 		return result.after, err
 	})
+	moved = result.after != nil && result.after.GetResourceVersion() != version
 	if err == nil && result.unmade {
 		result, err = c.judgeUnmade(ctx, t, result, said)
 	}
 	if err != nil {
-		return regions.ObjectState{}, err
+		return regions.ObjectState{}, false, err
 	}
 	state.Warnings, state.Left = said.sorted(), leftFields(t.object, live)
 	state.Conflicts, state.Shared = dated(result.conflicts, live), result.shared
@@ -107,7 +122,7 @@ func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (r
 	if t.ref.Kind != "Namespace" { // no fields of a Namespace are taken, see EnsureNamespace
 		state.Shared = withFormerOwners(slices.Concat(state.Shared, sharedWith(after)), live, takeFrom)
 	}
-	return state, nil
+	return state, moved, nil
 }
 
 // withVolumesOf returns a StatefulSet whose volume templates have the sizes and classes of another (nil: there is none). Any other object

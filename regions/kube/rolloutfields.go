@@ -13,9 +13,9 @@ func isStatefulSet(object *unstructured.Unstructured) bool {
 
 func replicasField() []string { return []string{"spec", "replicas"} }
 
-func partitionField() []string {
-	return []string{"spec", "updateStrategy", "rollingUpdate", "partition"}
-}
+func rollingUpdateField() []string { return []string{"spec", "updateStrategy", "rollingUpdate"} }
+
+func partitionField() []string { return append(rollingUpdateField(), "partition") }
 
 // withoutRollout returns what ManagerQuorate applies: of a StatefulSet that exists, neither replicas nor partition.
 func withoutRollout(object, live *unstructured.Unstructured) *unstructured.Unstructured {
@@ -25,9 +25,9 @@ func withoutRollout(object, live *unstructured.Unstructured) *unstructured.Unstr
 	out := object.DeepCopy()
 	unstructured.RemoveNestedField(out.Object, replicasField()...)
 	unstructured.RemoveNestedField(out.Object, partitionField()...)
-	rolling, found, err := unstructured.NestedMap(out.Object, "spec", "updateStrategy", "rollingUpdate")
+	rolling, found, err := unstructured.NestedMap(out.Object, rollingUpdateField()...)
 	if err == nil && found && len(rolling) == 0 {
-		unstructured.RemoveNestedField(out.Object, "spec", "updateStrategy", "rollingUpdate")
+		unstructured.RemoveNestedField(out.Object, rollingUpdateField()...)
 	}
 	return out
 }
@@ -46,8 +46,12 @@ func withRolloutOf(after, live *unstructured.Unstructured) *unstructured.Unstruc
 	if strategy == string(appsv1.OnDeleteStatefulSetStrategyType) {
 		return out
 	}
-	if partition, found, err := unstructured.NestedFieldCopy(live.Object, partitionField()...); err == nil && found {
-		_ = unstructured.SetNestedField(out.Object, partition, partitionField()...) // as above
+	dropped := partitionField()
+	if _, kept, _ := unstructured.NestedFieldNoCopy(out.Object, rollingUpdateField()...); !kept {
+		dropped = rollingUpdateField() // the defaults beside the partition went with it
+	}
+	if value, found, err := unstructured.NestedFieldCopy(live.Object, dropped...); err == nil && found {
+		_ = unstructured.SetNestedField(out.Object, value, dropped...) // as above
 	}
 	return out
 }

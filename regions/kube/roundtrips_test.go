@@ -160,6 +160,33 @@ func TestAPlanTakesFewRoundTrips(t *testing.T) {
 	}
 }
 
+// relabelled is an API server in which somebody labels every object after it was first read.
+type relabelled struct{ requests atomic.Int32 }
+
+func (s *relabelled) RoundTrip(*http.Request) (*http.Response, error) {
+	object := configMap("n", "cm", map[string]any{"a": "b"})
+	metadata, _ := object["metadata"].(map[string]any)
+	if metadata["resourceVersion"] = "1"; s.requests.Add(1) > 1 {
+		metadata["resourceVersion"], metadata["labels"] = "2", map[string]any{"of": "others"}
+	}
+	recorder := httptest.NewRecorder()
+	recorder.Header().Set("Content-Type", "application/json")
+	err := json.NewEncoder(recorder).Encode(object)
+	return recorder.Result(), err
+}
+
+// What others write between the read of an object and its dry run is no change that an apply would make.
+func TestCompareWhileOthersWrite(t *testing.T) {
+	t.Parallel()
+	c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: &relabelled{}}, "c1", Options{}.withDefaults())
+	if err := c.makeClients(); err != nil {
+		t.Fatal(err)
+	}
+	if state := compareOne(t, c, "n", configMap("n", "cm", map[string]any{"a": "b"})); !equalObjects(state.Live, state.After) {
+		t.Errorf("%v would become %v", state.Live, state.After)
+	}
+}
+
 // Requests that start at once must not each begin a connection of their own, whose handshakes are most of
 // the work of a plan over clusters that are near.
 func TestOneConnectionServesAll(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -109,6 +110,22 @@ func wantUnchanged(t *testing.T, c *Cluster, namespace string, object map[string
 	if !equalObjects(s.Live, s.After) {
 		t.Errorf("live and after differ:\n%v\n%v", s.Live, s.After)
 	}
+}
+
+// A run was cut off after it had made a set around a pod. Nothing differs, although one manager alone owns the partition.
+func TestCompareASetThatWasJustCreated(t *testing.T) {
+	t.Parallel()
+	c, namespace := sandboxCluster(t)
+	object := database(namespace, 3)
+	assert.NilError(t, unstructured.SetNestedField(object, "RollingUpdate", "spec", "updateStrategy", "type"))
+	at, err := c.statefulSet(t.Context(), object)
+	assert.NilError(t, err)
+	first := at.object.DeepCopy()
+	assert.NilError(t, unstructured.SetNestedField(first.Object, int64(3), partitionField()...))
+	_, err = c.patch(t.Context(), at, first, metav1.ApplyOptions{FieldManager: ManagerQuorate})
+	assert.NilError(t, err)
+	state := compareOne(t, c, namespace, object)
+	assert.DeepEqual(t, state.After, state.Live)
 }
 
 func TestInstallKeepsAnExistingSet(t *testing.T) {

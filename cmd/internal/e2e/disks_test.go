@@ -113,10 +113,10 @@ func (b *bank) growsThoughKilled() {
 	saved := filepath.Join(b.dir, "grow.json")
 	b.expect(0, "plan", "-o", saved)
 	b.killedAfter("PATCH persistentvolumeclaims", http.StatusOK, "apply", saved, "--auto-approve")
-	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", saved, "--auto-approve")
+	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", "--auto-approve")
 	b.killedAfter("PATCH statefulsets", http.StatusCreated, "apply", saved, "--auto-approve")
 	b.keeps("use1", "statefulsets")
-	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", "--auto-approve")
+	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", saved, "--auto-approve")
 	b.outlasts("use1", "statefulsets", "apply", saved, "--auto-approve")
 }
 
