@@ -102,12 +102,18 @@ func remade(recorded *podwatch.Recorder) []string {
 func (b *bank) expectGrown(size string, former map[string]types.UID) {
 	b.t.Helper()
 	assert.DeepEqual(b.t, tally(b.claimSizes()), map[string]int{size + " of " + size: 9})
+	b.expectRemade(size, former)
+	b.expectSettled()
+}
+
+// expectRemade: all StatefulSets are new ones with that size, and nothing is left to do.
+func (b *bank) expectRemade(size string, former map[string]types.UID) {
+	b.t.Helper()
 	for _, cluster := range clusterNames {
 		set := b.statefulSet(cluster)
 		assert.Assert(b.t, set.UID != former[cluster], cluster)
 		assert.Equal(b.t, set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().String(), size)
 	}
-	b.expectSettled()
 	b.expectEmpty()
 }
 
