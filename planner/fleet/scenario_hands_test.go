@@ -209,13 +209,22 @@ func TestSetsDeletedWithTheirPods(t *testing.T) {
 	}
 }
 
-// Destroying a deployment leaves no pod behind that runs without a StatefulSet.
+// Destroying a deployment leaves no pod behind that runs without a StatefulSet, even if one changes just before it is deleted.
 func TestDestroyWithoutSets(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
 		w := installed(f)
 		f.do(func() { f.clusters["east"].orphan("bank") })
-		f.mustDestroy(w, "destroy", false)
+		c, deletions := f.destroy(w, "destroy", false), 0
+		c.fault = func(op string, _ int) fault {
+			if op == "delete-pod" {
+				if deletions++; deletions == 2 {
+					return changed
+				}
+			}
+			return fine
+		}
+		f.must(c)
 		if pods, claims, _, _ := f.left(); pods != 0 || claims != 9 {
 			t.Errorf("%d pods and %d claims are left", pods, claims)
 		}

@@ -153,14 +153,32 @@ func where(v view, cluster string) string {
 		return fmt.Sprintf("%s: does not answer: %s", cluster, reason(err))
 	}
 	state := v.states[cluster]
-	if len(state.StatefulSets) == 0 {
-		return cluster + ": nothing is installed"
-	}
 	var parts []string
 	for _, set := range state.StatefulSets {
 		parts = append(parts, poolLine(state, set))
 	}
-	return cluster + ": " + strings.Join(parts, "; ")
+	return cluster + ": " + cmp.Or(strings.Join(append(parts, remains(state)...), "; "), "nothing is installed")
+}
+
+// remains describes what is left of pools whose StatefulSet was deleted.
+func remains(state regions.ClusterState) []string {
+	var out, pods []string
+	for _, name := range state.Ending {
+		out = append(out, "StatefulSet "+name+" is being deleted")
+	}
+	for _, pod := range state.Pods {
+		switch {
+		case planner.FindSet(state, pod.ID.Pool) != nil:
+		case pod.Terminating:
+			pods = append(pods, pod.ID.Pod()+" (ending)")
+		default:
+			pods = append(pods, pod.ID.Pod())
+		}
+	}
+	if len(pods) > 0 {
+		out = append(out, "pods without a StatefulSet: "+strings.Join(pods, ", "))
+	}
+	return out
 }
 
 func poolLine(state regions.ClusterState, set regions.StatefulSetState) string {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 // What to do next depends on why a run stopped. If this package does not know, the caller says it by the kind of the
@@ -38,5 +39,27 @@ func TestNextFitsTheCause(t *testing.T) {
 	if advice["an old plan"] == "" || advice["a broken pod"] == "" || advice["an old plan"] == advice["a broken pod"] ||
 		advice["an old plan"] == advice["asked to stop"] {
 		t.Errorf("two situations, one advice: %q", advice)
+	}
+}
+
+// What is left of a pool without a StatefulSet is told, also beside one that has its own.
+func TestTheAccountTellsWhatIsLeft(t *testing.T) {
+	t.Parallel()
+	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Loose: &regions.LoosePod{}}
+	pods, ending, other := []regions.PodState{pod}, []string{"bank"}, []regions.StatefulSetState{{Name: "other"}}
+	said := map[string]string{}
+	for name, state := range map[string]regions.ClusterState{
+		"nothing":                  {},
+		"a pod":                    {Pods: pods},
+		"a set that ends":          {Ending: ending},
+		"both":                     {Pods: pods, Ending: ending},
+		"another set":              {StatefulSets: other},
+		"a pod beside another set": {StatefulSets: other, Pods: pods},
+	} {
+		line := where(view{states: map[string]regions.ClusterState{"use1": state}}, "use1")
+		if same, found := said[line]; found {
+			t.Errorf("of %s and of %s it says the same: %s", name, same, line)
+		}
+		said[line] = name
 	}
 }

@@ -33,15 +33,11 @@ func (s stopStep) perform(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.endLoose(ctx)
+	return s.pools().until(ctx, guardRecheck, s.endLoose)
 }
 
 // endLoose deletes the pods that nothing else would end: somebody deleted their StatefulSet without them.
-func (s stopStep) endLoose(ctx context.Context) error {
-	seen := s.observeAll(ctx, []string{s.step.Cluster})
-	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("look for pods of %s without a StatefulSet: %w", s.step.Cluster, err)
-	}
+func (s stopStep) endLoose(ctx context.Context, seen view) error {
 	for _, pod := range seen.states[s.step.Cluster].Pods {
 		if pod.Loose == nil || pod.Loose.Owner != "" || pod.Terminating || !slices.Contains(s.step.Payload.Targets, pod.ID) {
 			continue
