@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -15,7 +16,11 @@ func BuildDestroy(in Input, data bool) *Plan {
 	for _, region := range in.Topology.Spec.Regions {
 		in.Returns = append(in.Returns, region.Name) // what is left of an evacuated region is removed too
 	}
-	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
+	pic := newPicture(in)
+	for _, s := range pic.sites {
+		s.destroyed = true
+	}
+	return write(pic, []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
 		d.plan.Destroys = true
 		noteDropped(pic, d)
 		refuseDestroy(pic, d, data)
@@ -29,6 +34,16 @@ func BuildDestroy(in Input, data bool) *Plan {
 		}
 		d.makeRoomForLocks(pic)
 	}})
+}
+
+// BeforeDestroy returns what a destroy has to wait for, as parts of a sentence: namespaces that are being deleted, as by a destroy that
+// was killed. It returns nothing if waiting does not help.
+func BeforeDestroy(in Input) []string {
+	p := BuildDestroy(in, true)
+	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 && len(p.Refusals) == 1 {
+		return []string{"the namespace of " + strings.Join(going, ", ") + " is gone"}
+	}
+	return nil
 }
 
 // makeRoomForLocks creates namespaces that somebody has deleted again, since the run needs a lock in every cluster.
@@ -56,8 +71,7 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 	if away := pic.away(); len(away) > 0 {
 		d.refuse(Refusal{
 			Code: "silent-cluster", Cluster: away[0], Message: "the deployment cannot be taken out of all clusters: " + d.plan.whyAway(),
-			Hint: "wait until it can be reached; or, if it is gone for good, take it out of the topology, make survive what the others " +
-				"can keep, and run the same command again",
+			Hint: awayHint(pic, d.plan),
 		})
 	}
 	if !data {
@@ -73,6 +87,17 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 			})
 		}
 	}
+}
+
+// awayHint says how a destroy gets past the clusters that it has to leave alone.
+func awayHint(pic *picture, p *Plan) string {
+	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 {
+		c, _ := pic.Topology.ClusterByName(going[0])
+		return fmt.Sprintf("run the same command again, which waits for that; if the namespace stays, this shows what keeps it: "+
+			"kubectl --context %s describe namespace %s", shellWord(c.Context), c.Namespace)
+	}
+	return "wait until it can be reached; or, if it is gone for good, take it out of the topology, make survive what the others " +
+		"can keep, and run the same command again"
 }
 
 // stopAll ends the replicas of all clusters at once: most databases cannot serve with only one of them left, which would wait

@@ -12,6 +12,9 @@ func (s *site) namespaceGoes() bool {
 }
 
 func (s *site) goesText() string {
+	if s.destroyed { // mostly an earlier destroy has deleted it
+		return fmt.Sprintf("%s: namespace %s is being deleted, and all that is in it goes with it", s.name, s.answer.State.Namespace)
+	}
 	left := "its replicas are gone"
 	if n := len(s.answer.State.Pods); n > 0 {
 		left = "its " + replicaCount(n) + " and their disks are about to go"

@@ -25,6 +25,8 @@ type site struct {
 	leaves bool
 	// keepsVolumes: a rollback leaves volume templates as they are, although it goes back to a topology with others.
 	keepsVolumes bool
+	// destroyed: the plan takes the deployment out of all clusters.
+	destroyed bool
 }
 
 func newSite(pic *picture, c regions.Cluster) *site {

@@ -51,6 +51,11 @@ func (a destroyCmd) destroy(ctx context.Context, name string, data bool, how con
 				return p, failure.Advise(failure.Invalid(fmt.Errorf("--delete-data %q: %s describes deployment %s; nothing was changed",
 					name, w.File, deployment)), "give the name of the deployment whose data is to go, or leave the flag out to keep it")
 			}
+			if !how.dryRun {
+				if p.observed, err = session.OutwaitDestroy(ctx, w, p.observed); err != nil {
+					return p, err
+				}
+			}
 			w.Aside = true
 			p.w, p.plan = w, planner.BuildDestroy(w.Input(p.observed), data)
 			return p, nil

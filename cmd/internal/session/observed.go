@@ -67,9 +67,12 @@ func Runnable(plan *planner.Plan) error {
 			plan.Restorable(), "run the same command again when "+strings.Join(silent, ", ")+" can be reached")
 	}
 	if going := plan.NamespacesGoing(); len(going) > 0 {
+		next := "run the same command again when it is gone"
+		if !plan.Destroys {
+			next += "; `quorate apply` waits for that"
+		}
 		return failure.Advise(failure.Silent(fmt.Errorf("nothing can run while a namespace is being deleted: in %s",
-			strings.Join(going, ", "))),
-			"run the same command again when it is gone; `quorate apply` waits for that")
+			strings.Join(going, ", "))), next)
 	}
 	if plan.Early() {
 		return failure.Advise(failure.Silent(errors.New("nothing can run yet (nothing was changed)")),

@@ -68,3 +68,14 @@ func TestNothingIsLeftOutOfWhatIsComplete(t *testing.T) {
 	plan.Held = []planner.Held{{Step: "usw1/restart/bank-0"}}
 	assert.Assert(t, LeftOut(plan) != nil)
 }
+
+// Whoever takes a deployment out of its clusters is not sent to the command that brings it back.
+func TestADestroyIsNotToldToApply(t *testing.T) {
+	t.Parallel()
+	err := Runnable(&planner.Plan{
+		Destroys: true, Clusters: []planner.ClusterView{{Name: "euw1", NamespaceGoes: true}},
+		Refusals: []planner.Refusal{{Code: "silent-cluster"}},
+	})
+	advised, found := errors.AsType[failure.Advised](err)
+	assert.Assert(t, found && !strings.Contains(advised.Next, "quorate apply"), advised.Next)
+}

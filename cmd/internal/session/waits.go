@@ -114,9 +114,28 @@ func Settled(ctx context.Context, s *Session, w *Clusters) ([]planner.Observatio
 // Outwait looks at the clusters again and again while a plan is refused for something that passes by itself, such as a
 // namespace that is being deleted. It returns what it saw last.
 func Outwait(ctx context.Context, s *Session, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
+	return outwait(ctx, w, observed, planner.Passing, func() ([]planner.Observation, error) {
+		fresh, err := w.Observe(ctx, true)
+		if err == nil {
+			s.recallFormer(ctx, w, fresh)
+		}
+		return fresh, err
+	})
+}
+
+// OutwaitDestroy is Outwait for the plan of a destroy, which compares nothing with the overlays.
+func OutwaitDestroy(ctx context.Context, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
+	return outwait(ctx, w, observed, planner.BeforeDestroy, func() ([]planner.Observation, error) { return w.Observe(ctx, false) })
+}
+
+// outwait looks again while passing names something to wait for.
+func outwait(
+	ctx context.Context, w *Clusters, observed []planner.Observation, passing func(planner.Input) []string,
+	look func() ([]planner.Observation, error),
+) ([]planner.Observation, error) {
 	said := &notices{out: w.Narration}
-	for until := s.Now().Add(outwaits); s.Now().Before(until); {
-		awaited := strings.Join(planner.Passing(w.Input(observed)), "; ")
+	for until := w.Now().Add(outwaits); w.Now().Before(until); {
+		awaited := strings.Join(passing(w.Input(observed)), "; ")
 		if awaited == "" {
 			break
 		}
@@ -125,10 +144,9 @@ func Outwait(ctx context.Context, s *Session, w *Clusters, observed []planner.Ob
 			return nil, context.Cause(ctx)
 		}
 		var err error
-		if observed, err = w.Observe(ctx, true); err != nil {
+		if observed, err = look(); err != nil {
 			return nil, err
 		}
-		s.recallFormer(ctx, w, observed)
 	}
 	return observed, nil
 }
