@@ -104,32 +104,46 @@ func awayHint(pic *picture, p *Plan) string {
 // for the others in vain.
 func (d *draft) stopAll(pic *picture) {
 	for _, s := range pic.sites {
-		var refs []regions.ObjectRef
-		var replicas []regions.ReplicaID
-		for _, set := range s.state.StatefulSets {
-			refs = append(refs, regions.ObjectRef{
-				APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: s.cluster.Namespace, Name: set.Name,
-			})
-			for ordinal := range set.Replicas {
-				replicas = append(replicas, regions.ReplicaID{Cluster: s.name, Pool: set.Name, Ordinal: ordinal})
-			}
-		}
-		for _, pod := range s.state.Pods {
-			if !slices.Contains(replicas, pod.ID) { // its StatefulSet was deleted, by a person or by a run that was then killed
-				replicas = append(replicas, pod.ID)
-			}
-		}
+		refs, replicas := s.toStop()
 		if len(refs)+len(replicas) == 0 {
 			continue
 		}
+		summary := fmt.Sprintf("end %s of %s", replicaCount(len(replicas)), s.name)
+		if len(replicas)+len(s.state.StatefulSets) == 0 {
+			summary = "wait until no StatefulSet is left in " + s.name
+		}
+		for _, name := range s.state.Ending {
+			d.note(fmt.Sprintf("%s: StatefulSet %s is being deleted already, and the run waits until it is gone; if it stays, look at its "+
+				"finalizers: kubectl --context %s -n %s get statefulset %s -o yaml", s.name, name, shellWord(s.cluster.Context),
+				s.cluster.Namespace, name))
+		}
 		d.goes(s, refs)
 		d.last = append(d.last, d.add(Step{
-			ID: s.name + "/stop", Kind: KindStop, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("end %s of %s", replicaCount(len(replicas)), s.name),
+			ID: s.name + "/stop", Kind: KindStop, Cluster: s.name, Region: s.region, Summary: summary,
 			Why:     "their volumes stay as long as nothing below deletes them",
 			Payload: Payload{Objects: refs, Targets: replicas},
 		}))
 	}
+}
+
+// toStop returns the site's StatefulSets, also those that are being deleted already, and all replicas that run or are asked for.
+func (s *site) toStop() (sets []regions.ObjectRef, replicas []regions.ReplicaID) {
+	names := slices.Clone(s.state.Ending)
+	for _, set := range s.state.StatefulSets {
+		names = append(names, set.Name)
+		for ordinal := range set.Replicas {
+			replicas = append(replicas, regions.ReplicaID{Cluster: s.name, Pool: set.Name, Ordinal: ordinal})
+		}
+	}
+	for _, name := range names {
+		sets = append(sets, regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: s.cluster.Namespace, Name: name})
+	}
+	for _, pod := range s.state.Pods {
+		if !slices.Contains(replicas, pod.ID) { // its StatefulSet was deleted, by a person or by a run that was then killed
+			replicas = append(replicas, pod.ID)
+		}
+	}
+	return sets, replicas
 }
 
 // removeAll deletes the other objects that runs have created beside the StatefulSets.

@@ -32,7 +32,7 @@ func (f *fleet) left() (pods, claims, records int, objects []regions.ObjectRef) 
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, c := range f.clusters {
-		pods, claims = pods+len(c.pods)+len(c.sets), claims+len(c.claims)
+		pods, claims = pods+len(c.pods)+len(c.sets)+len(c.ending), claims+len(c.claims)
 		if c.record.Exists {
 			records++
 		}
@@ -106,6 +106,29 @@ func TestDestroyWithoutANamespace(t *testing.T) {
 		f.mustDestroy(w, "erase", true)
 		if pods, claims, records, objects := f.left(); pods+claims+records+len(objects) > 0 {
 			t.Errorf("%d pods, %d claims, %d records and %v are left", pods, claims, records, objects)
+		}
+	})
+}
+
+// A destroy is not done, and has something left to do, while a StatefulSet is still being deleted.
+func TestDestroyWhileASetEnds(t *testing.T) {
+	t.Parallel()
+	simulate(t, defaults(), func(f *fleet) {
+		w, c := installed(f), f.clusters["east"]
+		f.do(func() {
+			c.collectorAway = true
+			c.sets["bank"].orphan()
+		})
+		for _, id := range []string{"with-pods", "without-pods"} {
+			if err := f.destroy(w, id, false).execute(); err == nil {
+				t.Fatalf("%s is done, and the StatefulSet is still there", id)
+			}
+		}
+		last := f.destroy(w, "last", false)
+		f.do(func() { f.after(time.Minute, func() { c.collectorAway = false }) })
+		f.must(last)
+		if pods, _, _, objects := f.left(); pods+len(objects) > 0 {
+			t.Errorf("%d pods or sets and %v are left", pods, objects)
 		}
 	})
 }

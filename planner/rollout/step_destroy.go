@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// stopStep deletes StatefulSets, and waits until their replicas have ended.
+// stopStep deletes StatefulSets, and waits until they and their replicas are gone.
 type stopStep struct{ stepBase }
 
 func (s stopStep) perform(ctx context.Context) error {
@@ -76,6 +76,9 @@ func (s stopStep) verify(ctx context.Context) error {
 				if slices.Contains(s.step.Payload.Targets, pod.ID) {
 					missing = append(missing, pod.ID.String()+" to end")
 				}
+			}
+			for _, name := range v.states[s.step.Cluster].Ending {
+				missing = append(missing, fmt.Sprintf("StatefulSet %s of %s to go, which a finalizer keeps", name, s.step.Cluster))
 			}
 			return missing, nil
 		},
