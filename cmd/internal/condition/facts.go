@@ -100,6 +100,8 @@ type Run struct {
 	Now   string
 	// Next is the command that goes on.
 	Next string
+	// OnlyLock is the ID of a run of which nothing but its lock is left: it may have died after its last change.
+	OnlyLock string
 }
 
 // Work is what a run does.

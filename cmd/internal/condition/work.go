@@ -87,6 +87,9 @@ func sayLeft(f Facts) (what, next string) {
 	if f.WayBack {
 		return text, f.remedy()
 	}
+	if r.OnlyLock != "" {
+		return text, r.next() + "; if that has nothing to do, `quorate unlock " + r.OnlyLock + "` frees the lock"
+	}
 	return text, r.next()
 }
 

@@ -113,6 +113,7 @@ type LeaseStatus struct {
 	Expired bool      `json:"expired,omitempty"`
 	Holder  string    `json:"holder,omitempty"`
 	Renewed time.Time `json:"renewed,omitzero"`
+	run     string    // the holder's ID
 }
 
 // PoolStatus is one StatefulSet.
@@ -209,7 +210,9 @@ func leaseStatus(l *regions.LeaseState, now time.Time) *LeaseStatus {
 	if l.Holder == "" {
 		return &LeaseStatus{}
 	}
-	return &LeaseStatus{Held: true, Expired: now.After(l.Expires()), Holder: cmp.Or(l.HolderInfo, l.Holder), Renewed: l.RenewTime.UTC()}
+	return &LeaseStatus{
+		Held: true, Expired: now.After(l.Expires()), Holder: cmp.Or(l.HolderInfo, l.Holder), Renewed: l.RenewTime.UTC(), run: l.Holder,
+	}
 }
 
 func (s *Status) pool(state regions.ClusterState, size regions.PoolSize) PoolStatus {

@@ -205,7 +205,8 @@ func (s *Status) other(f condition.Facts) string {
 		case c.Evacuation != nil && c.Evacuation.Doubt != "":
 			return "it is not certain whether region " + c.Region + " is evacuated: `quorate plan` says how to settle it"
 		case c.Lease != nil && c.Lease.Expired:
-			return "a run that is probably dead has the lock of " + c.Name + ": the same command goes on"
+			return "a run that is probably dead has the lock of " + c.Name + ": `quorate unlock " + regions.InLine(c.Lease.run) +
+				"` frees it, and so does the next run that changes something"
 		}
 		for _, p := range c.Pools {
 			if text := cmp.Or(poolTrouble(c, p), (roster{s}).surplus(c, p)); text != "" {

@@ -69,6 +69,12 @@ func (s *Status) left(f condition.Facts, last regions.KnownRun) *condition.Run {
 			return out
 		}
 	}
+	return s.leftUndone(f, last)
+}
+
+// leftUndone is left where no move, restart or evacuation is under way.
+func (s *Status) leftUndone(f condition.Facts, last regions.KnownRun) *condition.Run {
+	ended, how := endedEarly(last)
 	unfinished := !f.HasData && !f.Nothing && len(f.Silent) == 0
 	if !unfinished && (how == "" || !s.halfDone(f, last.ID) && !(shelf{s}).leftBy(last.ID)) {
 		return nil
@@ -77,6 +83,9 @@ func (s *Status) left(f condition.Facts, last regions.KnownRun) *condition.Run {
 	out.Ended, out.How = ended, how
 	if how == "" {
 		out.How = "is not finished"
+	}
+	if !unfinished && !s.halfDone(f, "") && !(shelf{s}).leftBy(last.ID) {
+		out.OnlyLock = regions.InLine(last.ID)
 	}
 	return out
 }
@@ -97,7 +106,7 @@ func endedEarly(r regions.KnownRun) (at time.Time, how string) {
 	return r.Told, "died, and was last heard of"
 }
 
-// halfDone reports whether the clusters show that a run ended early.
+// halfDone reports whether the clusters show that a run ended early. If run is empty, no lock counts.
 func (s *Status) halfDone(f condition.Facts, run string) bool {
 	return f.WayBack || f.Outdated+len(f.Missing) > 0 || slices.ContainsFunc(s.states, func(state regions.ClusterState) bool {
 		record, lease := state.Record, state.Lease

@@ -199,3 +199,20 @@ func TestNothingIsWellAboveWhatIsNot(t *testing.T) {
 		}
 	}
 }
+
+// A run that dies after its last change leaves its lock, and the same command has nothing to do. So the sentence names what frees it.
+func TestWhatFreesTheLockOfADeadRun(t *testing.T) {
+	t.Parallel()
+	const run = "20260302T141000Z-0a1b2c"
+	for outcome, code := range map[regions.Outcome]condition.Code{regions.OutcomeDone: condition.Attention, "": condition.Unfinished} {
+		s := newScene(t)
+		s.run("quorate apply", outcome)
+		for i := range s.observed {
+			s.observed[i].State.Lease = &regions.LeaseState{Holder: run, HolderInfo: "on laptop", RenewTime: s.ago(2), DurationSeconds: 30}
+		}
+		status := s.status()
+		status.judge()
+		assert.Equal(t, status.State, code)
+		assert.Check(t, strings.Contains(status.Sentence, "`quorate unlock "+run+"`"), status.Sentence)
+	}
+}
