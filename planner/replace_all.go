@@ -80,8 +80,12 @@ func replacedBefore(pic *picture) int {
 func refuseFormerTemplates(pic *picture, d *draft, _ []replacement) {
 	for _, p := range pic.pools() {
 		if p.want > 0 && (p.otherVolumes() || FindSet(p.site.state, p.name) == nil) {
+			hint := "have it made anew first: quorate apply"
+			if p.otherVolumes() { // one that is missing gets the volumes of the topology anyway
+				hint += " --new-disks"
+			}
 			d.refuse(Refusal{
-				Code: "former-volumes", Cluster: p.site.name, Hint: "have it made anew first: quorate apply --new-disks",
+				Code: "former-volumes", Cluster: p.site.name, Hint: hint,
 				Message: fmt.Sprintf("%s: no StatefulSet %s would make the volumes that the topology says", p.site.name, p.name),
 			})
 		}

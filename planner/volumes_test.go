@@ -232,6 +232,21 @@ func TestRefusedVolumes(t *testing.T) {
 	}
 }
 
+// A missing StatefulSet is made anew by a plain apply. Only one that makes other volumes needs --new-disks.
+func TestAllAreReplacedOnlyWithTheirSets(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "cockroachdb")
+	s.want.Class = "nvme"
+	in := s.in()
+	in.Observed[0].State.StatefulSets = nil
+	p := planner.BuildReplaceAll(in)
+	assert.Equal(t, len(p.Refusals), 3, text(p))
+	for _, r := range p.Refusals {
+		assert.Equal(t, r.Code, "former-volumes")
+		assert.Equal(t, strings.Contains(r.Hint, "--new-disks"), r.Cluster != in.Observed[0].Cluster, "%s: %s", r.Cluster, r.Hint)
+	}
+}
+
 // Without a health check every disk could be emptied while all replicas are ready.
 func TestAllAreReplacedOnlyWithAGate(t *testing.T) {
 	t.Parallel()
