@@ -23,7 +23,7 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 	if pic.emptied(e.Region) && pic.doubt(e.Region) == "" {
 		return e.afterwards(in)
 	}
-	return write(pic, []operation{listClusters, refuseWrongClusters, listsFirst, func(pic *picture, d *draft) {
+	p := write(pic, []operation{listClusters, refuseWrongClusters, listsFirst, func(pic *picture, d *draft) {
 		e.refuse(pic, d)
 		if len(d.plan.Refusals) > 0 {
 			return
@@ -33,6 +33,8 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 		}
 		e.steps(pic, d, 0)
 	}})
+	p.Summary.Added = 0 // what is missing is started by an apply
+	return p
 }
 
 // afterwards returns the plan for a region that is evacuated already. If the run ended before it had checked the database
@@ -60,6 +62,17 @@ func (pic *picture) started(region string) []regions.ReplicaID {
 	for _, s := range pic.in(region) {
 		for _, p := range s.pools {
 			out = append(out, p.firstReplicas(p.replicas())...)
+		}
+	}
+	return out
+}
+
+// countedIn returns the replicas of a region that the database counts on, also those that no StatefulSet asks for any more.
+func countedIn(pic *picture, region string) []regions.ReplicaID {
+	var out []regions.ReplicaID
+	for _, s := range pic.in(region) {
+		for _, p := range s.pools {
+			out = append(out, p.firstReplicas(p.members)...)
 		}
 	}
 	return out
@@ -118,7 +131,7 @@ func refuseLostVolumes(pic *picture, d *draft, region string) {
 // steps adds the steps that end the replicas of a region. If lasts is not 0, the recorded evacuation expires after that time;
 // otherwise it lasts until the region is restored.
 func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
-	leaving := pic.started(e.Region)
+	leaving := countedIn(pic, e.Region)
 	if pic.leaves(e.Region) {
 		leaving = pic.home(e.Region) // replicas that an earlier run told to end may still be there
 	}

@@ -276,3 +276,28 @@ func TestInterruptedFailover(t *testing.T) {
 		t.Errorf("the region was brought back %d times", brought)
 	}
 }
+
+// Replicas that somebody has ended by hand, or that still end, leave with their region like the others. An evacuation starts none.
+func TestEvacuationOfReplicasThatEndAlready(t *testing.T) {
+	t.Parallel()
+	for name, hand := range map[string]func(*cluster){
+		"deleted":     func(c *cluster) { c.cascade("bank") },
+		"scaled down": func(c *cluster) { c.sets["bank"].write(func(n *spec) { n.replicas = 1 }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, defaults(), func(f *fleet) {
+				w := installed(f)
+				f.do(func() { hand(f.clusters["east"]) })
+				time.Sleep(2 * time.Second) // its controller sees it
+				c := f.evacuate(w, "r-east", "leave")
+				if added := c.plan.Summary.Added; added > 0 {
+					t.Errorf("%d replicas start", added)
+				}
+				f.must(c)
+				f.gone(w, "east")
+				f.must(f.restore(w, "r-east", "back"))
+				f.settled(w)
+			})
+		})
+	}
+}
