@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -37,8 +36,7 @@ func (c calm) refuse(pic *picture, d *draft) {
 		}
 		if len(p.site.state.Adrift(p.name)) > 0 {
 			d.refuse(Refusal{
-				Code: "set-gone", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s is gone, and its pods run on without it",
-					p.site.name, p.name),
+				Code: "set-gone", Cluster: p.site.name, Message: p.site.missingSet(p.name) + ", and its pods run on without it",
 				Hint: "have it made anew around them first: quorate apply",
 			})
 			continue

@@ -55,6 +55,19 @@ func checkDeleted(pic *picture, d *draft, s *site) {
 	}
 }
 
+// MissingSet says of a StatefulSet that is not among a cluster's whether it "is being deleted" or "is gone".
+func MissingSet(state regions.ClusterState, name string) string {
+	if slices.Contains(state.Ending, name) {
+		return "is being deleted"
+	}
+	return "is gone"
+}
+
+// missingSet begins a sentence about a StatefulSet that the site does not have.
+func (s *site) missingSet(name string) string {
+	return fmt.Sprintf("%s: StatefulSet %s %s", s.name, name, MissingSet(s.state, name))
+}
+
 // isPoolSet reports whether an object is the StatefulSet of one of a cluster's pools.
 func (in Input) isPoolSet(cluster string, ref regions.ObjectRef) bool {
 	c, _ := in.Topology.ClusterByName(cluster)

@@ -2,6 +2,8 @@ package planner_test
 
 import (
 	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,4 +81,43 @@ func deletedAt(object map[string]any, at time.Time) map[string]any {
 	metadata["deletionTimestamp"], metadata["finalizers"] = at.Format(time.RFC3339), []any{"example.com/slow"}
 	out["metadata"] = metadata
 	return out
+}
+
+// No plan calls a StatefulSet gone that is still being deleted. The codes are those of one that is gone.
+func TestASetThatEndsIsNotCalledGone(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		build func(planner.Input) *planner.Plan
+		pods  bool // they run on
+		code  string
+	}{
+		"apply":              {planner.Build, true, "not-yet"},
+		"apply without pods": {planner.Build, false, "not-yet"},
+		"restart": {
+			func(in planner.Input) *planner.Plan { return planner.BuildRestart(in, planner.Restart{}) }, true, "set-gone",
+		},
+		"evacuate": {
+			func(in planner.Input) *planner.Plan {
+				return planner.BuildEvacuate(in, planner.Evacuation{Region: "eu"})
+			}, true, "set-gone",
+		},
+		"replace": {func(in planner.Input) *planner.Plan {
+			return planner.BuildReplace(in, regions.ReplicaID{Cluster: "use1", Pool: "bank"})
+		}, true, "set-gone"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := newCrew(t, "cockroachdb", three).in()
+			state := &in.Observed[0].State
+			state.StatefulSets, state.Ending = nil, []string{"bank"}
+			for i, pod := range state.Pods {
+				state.Pods[i].Loose = &regions.LoosePod{Labels: planner.SelectorOf(desiredSetOf(in, "use1")), Claims: claimsFor(in, pod.ID)}
+			}
+			if !test.pods {
+				state.Pods = nil
+			}
+			p := test.build(in)
+			assert.Assert(t, slices.Contains(refused(p), test.code), remarks(p))
+			assert.Assert(t, !strings.Contains(remarks(p), "bank is gone"), remarks(p))
+		})
+	}
 }

@@ -98,8 +98,7 @@ func noteHistory(pic *picture, d *draft, s *site) {
 				"as down and are started first",
 				name, replicaCount(p.members-p.created), p.name))
 		case FindSet(s.state, p.name) == nil:
-			d.note(fmt.Sprintf("%s: StatefulSet %s is gone, but the volumes of %s exist: they count as down", name, p.name,
-				replicaCount(p.members)))
+			d.note(fmt.Sprintf("%s, but the volumes of %s exist: they count as down", s.missingSet(p.name), replicaCount(p.members)))
 		default:
 			d.note(fmt.Sprintf("%s: StatefulSet %s has %s, but volumes of %d exist: someone scaled it down%s; the missing replicas count "+
 				"as down",

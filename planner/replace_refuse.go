@@ -95,7 +95,7 @@ func (r replacement) refuseMissing(d *draft) {
 	switch {
 	case set == nil:
 		d.refuse(Refusal{
-			Code: "set-gone", Cluster: id.Cluster, Message: fmt.Sprintf("%s: StatefulSet %s is gone", id.Cluster, id.Pool),
+			Code: "set-gone", Cluster: id.Cluster, Message: r.pool.site.missingSet(id.Pool),
 			Hint: "have it made anew first: quorate apply",
 		})
 	case id.Ordinal < set.Replicas:

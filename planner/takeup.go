@@ -204,16 +204,14 @@ func refuseTakeUp(_ *picture, d *draft, s *site) {
 		if problems := unfit(pods, s.desiredSet(p.name)); len(problems) > 0 {
 			d.refuse(Refusal{
 				Code: "unfit-pods", Cluster: s.name,
-				Message: fmt.Sprintf("%s: StatefulSet %s is gone, and the new one could not take up the pods that run on: %s", s.name,
-					p.name, strings.Join(problems, "; ")),
+				Message: s.missingSet(p.name) + ", and the new one could not take up the pods that run on: " + strings.Join(problems, "; "),
 				Hint: labelsBack(s, pods, s.desiredSet(p.name)) + "have the topology, or the files that it names, give the StatefulSet " +
 					"the labels and volumes that these pods have",
 			})
 			continue
 		}
-		d.note(fmt.Sprintf("%s: StatefulSet %s is gone, and %s run on without it: it is made anew around them, and restarts none of them "+
-			"by that",
-			s.name, p.name, joinIDs(idsOf(pods))))
+		d.note(fmt.Sprintf("%s, and %s run on without it: it is made anew around them, and restarts none of them by that",
+			s.missingSet(p.name), joinIDs(idsOf(pods))))
 	}
 	refuseOwned(d, s)
 }

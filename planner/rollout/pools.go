@@ -63,7 +63,7 @@ func (p pools) until(ctx context.Context, recheck time.Duration, do func(context
 func poolIn(v view, cluster, pool string) (*regions.StatefulSetState, error) {
 	set := planner.FindSet(v.states[cluster], pool)
 	if set == nil {
-		return nil, fmt.Errorf("StatefulSet %s of %s is gone", pool, cluster)
+		return nil, fmt.Errorf("StatefulSet %s of %s %s", pool, cluster, planner.MissingSet(v.states[cluster], pool))
 	}
 	return set, nil
 }

@@ -126,6 +126,8 @@ type PoolStatus struct {
 	Members   []ReplicaStatus `json:"members"`
 	// OtherVolumes: its volumeClaimTemplates have another size or class than the topology says.
 	OtherVolumes bool `json:"other_volumes,omitempty"`
+	// BeingDeleted: it was deleted, and a finalizer still keeps it. Hold is then as if it were gone.
+	BeingDeleted bool `json:"being_deleted,omitempty"`
 	byHand       bool // somebody else has set its number of replicas
 }
 
@@ -233,7 +235,7 @@ func (s *Status) pool(state regions.ClusterState, size regions.PoolSize) PoolSta
 
 // withoutSet returns the status of a pool whose StatefulSet was never created, or is gone. Its pods may run on without it.
 func (s *Status) withoutSet(state regions.ClusterState, out PoolStatus) PoolStatus {
-	out.Hold = "not installed"
+	out.Hold, out.BeingDeleted = "not installed", slices.Contains(state.Ending, out.Name)
 	if state.Record.Database.Installed != "" {
 		out.Hold = "gone"
 	}

@@ -232,6 +232,8 @@ func (s *Status) other(f condition.Facts) string {
 func poolTrouble(c ClusterStatus, p PoolStatus) string {
 	name := c.Name + "/" + p.Name
 	switch {
+	case p.BeingDeleted:
+		return "the StatefulSet " + name + " is being deleted: once it is gone, `quorate apply` makes it anew"
 	case p.Hold == "gone":
 		return "the StatefulSet " + name + " is gone: `quorate apply` makes it anew"
 	case p.Hold == "released":

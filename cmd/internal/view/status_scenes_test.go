@@ -87,6 +87,14 @@ func stateScenes() map[string]stateScene {
 		}},
 		"evacuated": {condition.EvacuatedOne, func(s *scene) { s.evacuated(0) }},
 		"attention": {condition.Attention, func(s *scene) { s.in("usw1").State.Pods[1].IPs = []string{"10.0.0.7"} }},
+		"set-being-deleted": {condition.Attention, func(s *scene) {
+			state := &s.in("use1").State
+			state.StatefulSets, state.Ending = nil, []string{"bank"}
+			for n := range state.Pods {
+				state.Pods[n].Loose = &regions.LoosePod{}
+			}
+			s.topology.Spec.Survive.Failure = regions.FailureNone
+		}},
 		"unhealthy": {condition.Attention, func(s *scene) { s.unwell = []string{"the database: ranges_underreplicated is 3"} }},
 		"upgrade-open": {condition.UpgradeOpen, func(s *scene) {
 			s.record(func(r *regions.Record) {

@@ -98,7 +98,11 @@ func (s *Status) clusterText(w io.Writer, style Style, c ClusterStatus) {
 
 func (s *Status) poolsText(w io.Writer, style Style, c ClusterStatus) {
 	for _, p := range c.Pools {
-		style.text(w, fmt.Sprintf("  %s: %d of %d replicas, partition %d (%s)", p.Name, p.Replicas, p.Want, p.Partition, p.Hold), 4)
+		hold := p.Hold
+		if p.BeingDeleted {
+			hold = "being deleted"
+		}
+		style.text(w, fmt.Sprintf("  %s: %d of %d replicas, partition %d (%s)", p.Name, p.Replicas, p.Want, p.Partition, hold), 4)
 		if p.Hold == "released" {
 			fmt.Fprintf(w, "    %s\n", style.paint(yellow, "its controller restarts pods by itself when the template changes; to stop "+
 				"that: quorate release --take-back "+c.Name))
