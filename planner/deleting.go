@@ -40,8 +40,8 @@ func checkDeleted(pic *picture, d *draft, s *site) {
 		case set && setEnds(s.answer.State, o):
 			d.refuse(Refusal{
 				Code: codeNotYet, Cluster: s.name, Message: fmt.Sprintf("%s: %s is being deleted%s", s.name, o.Ref, finalizersText(o)),
-				Hint: "once it is gone, `quorate apply` makes it anew; if it stays, look at the garbage collector of kube-controller-manager, " +
-					"or at whoever has set another finalizer",
+				Hint: "once it is gone, `quorate apply` makes it anew; if it stays, look at the garbage collector of " +
+					"kube-controller-manager, or at whoever has set another finalizer",
 			})
 		case set && setStraddled(s.answer.State, o):
 			d.refuse(Refusal{

@@ -165,7 +165,8 @@ func giveWay(members []Member, zones []string) {
 		if m.Node != "" || m.Zone == "" || len(zones) == 0 {
 			continue
 		}
-		if least := slices.MinFunc(zones, func(a, b string) int { return cmp.Compare(taken[a], taken[b]) }); taken[least] < taken[m.Zone]-1 {
+		least := slices.MinFunc(zones, func(a, b string) int { return cmp.Compare(taken[a], taken[b]) })
+		if taken[least] < taken[m.Zone]-1 {
 			taken[m.Zone]--
 			taken[least]++
 			m.Zone = least

@@ -16,7 +16,9 @@ func TestAListingAcrossADeletion(t *testing.T) {
 	t.Parallel()
 	free := metav1.ObjectMeta{Namespace: "db", Name: "db-1", Labels: map[string]string{appsv1.StatefulSetPodNameLabel: "db-1"}}
 	owned := *free.DeepCopy()
-	owned.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db", UID: "1", Controller: new(true)}}
+	owned.OwnerReferences = []metav1.OwnerReference{
+		{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db", UID: "1", Controller: new(true)},
+	}
 	for resource, early := range map[string]runtime.Object{
 		"pods":                &corev1.PodList{Items: []corev1.Pod{{ObjectMeta: owned}}},
 		"controllerrevisions": &appsv1.ControllerRevisionList{Items: []appsv1.ControllerRevision{{ObjectMeta: owned}}},

@@ -38,7 +38,8 @@ func TestDisksGrowThoughKilledAtEachWrite(t *testing.T) {
 			var flags, restarted []string
 			if test.detaches {
 				b.drivesAs("usw1", "resize", "detached")
-				flags, restarted = []string{"--restart-to-grow"}, []string{"usw1/" + b.settings.Name + "-0", "usw1/" + b.settings.Name + "-1"}
+				flags = []string{"--restart-to-grow"}
+				restarted = []string{"usw1/" + b.settings.Name + "-0", "usw1/" + b.settings.Name + "-1"}
 			}
 			if test.saved {
 				file := filepath.Join(b.dir, "grow.json")
