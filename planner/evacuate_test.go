@@ -48,6 +48,19 @@ func TestRefusedEvacuations(t *testing.T) {
 	}
 }
 
+// A run died right after it had told the replicas to end.
+func TestAnEvacuationGoesOnBeforeTheControllerHasSeenIt(t *testing.T) {
+	t.Parallel()
+	w := evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "use1", time.Time{})
+	w.put("use1/bank", "replicas=0 pods=A,A,A")
+	in := w.input()
+	at := slices.IndexFunc(in.Observed, func(o planner.Observation) bool { return o.Cluster == "use1" })
+	in.Observed[at].State.StatefulSets[0].Generation++
+	p := planner.BuildEvacuate(in, planner.Evacuation{Region: w.topology.RegionOf("use1")})
+	assert.DeepEqual(t, refused(p), []string(nil))
+	assert.Assert(t, len(p.Steps) > 0)
+}
+
 // A database that copies missing data elsewhere needs room for it. Nine disks with 300 GB each have five copies of everything;
 // without one region, 900 GB are copied to the other six, which are filled to 95 %.
 func TestRoomForAnEvacuation(t *testing.T) {

@@ -112,6 +112,20 @@ func TestSizeAndClassOnRecord(t *testing.T) {
 	})
 }
 
+// A replica that its StatefulSet does not ask for is brought back before anybody waits for its volume, even while its last pod is there.
+func TestAPodOnItsWayOutIsNotRemounted(t *testing.T) {
+	t.Parallel()
+	for _, pods := range []string{"A-", "A~"} {
+		s := newStore(t, "cockroachdb")
+		s.want.Size, s.claims["use1"], s.wish = "20Gi", asks("20Gi", regions.ResizeInUse, 0), restartToGrow
+		s.put("use1/bank", "replicas=0 claims=1 pods="+pods)
+		p := s.plan()
+		assert.DeepEqual(t, refused(p), []string(nil))
+		first := slices.IndexFunc(p.Steps, func(s planner.Step) bool { return s.Payload.Missing || s.Kind == planner.KindRemount })
+		assert.Assert(t, p.Steps[first].Payload.Missing, "%s: %s comes first", pods, p.Steps[first].ID)
+	}
+}
+
 func TestCourseOfGrowth(t *testing.T) {
 	t.Parallel()
 	grown, anew := inEach("grow/data-bank-0"), inEach("remake/bank")

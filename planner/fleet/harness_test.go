@@ -163,7 +163,7 @@ func (c *command) untilEnd(ended <-chan error) error {
 	select {
 	case err := <-ended:
 		return err
-	case <-time.After(100 * time.Millisecond):
+	case <-time.After(1200 * time.Millisecond): // a look that fails takes a second
 		return errCrash
 	}
 }
