@@ -257,6 +257,9 @@ func (p *pod) publish() {
 		if now := p.pods[p.podName(p.id.Ordinal)]; ip == "" && now != nil && now.ip != "" {
 			return
 		}
+		if ip != "" && p.gone {
+			return // it could arrive after the news of the pod's end
+		}
 		p.database.published[p.name()] = ip
 	})
 }
