@@ -26,6 +26,11 @@ func (h hostileAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	status, body := h.answer(r)
 	owner := object{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "bank", "uid": "s", "controller": true}
 	meta := object{"name": "bank-0", "namespace": "bank", "uid": "p", "ownerReferences": []object{owner}}
+	set := object{
+		"apiVersion": "apps/v1", "kind": "StatefulSet",
+		"metadata": object{"name": "bank", "namespace": "bank", "uid": "s", "generation": 1},
+		"spec":     object{"replicas": 3}, "status": object{"observedGeneration": 1, "replicas": 3},
+	}
 	switch {
 	case h.fails && strings.HasSuffix(r.URL.Path, "/pods"):
 		status, body = 403, object{
@@ -33,10 +38,9 @@ func (h hostileAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			"message": "no, said the server: " + hostile,
 		}
 	case strings.HasSuffix(r.URL.Path, "/statefulsets"):
-		body["items"] = []object{{
-			"metadata": object{"name": "bank", "namespace": "bank", "uid": "s", "generation": 1}, "spec": object{"replicas": 3},
-			"status": object{"observedGeneration": 1, "replicas": 3},
-		}}
+		body["items"] = []object{set}
+	case strings.HasSuffix(r.URL.Path, "/statefulsets/bank") && r.Method == http.MethodGet:
+		status, body = 200, set
 	case strings.HasSuffix(r.URL.Path, "/pods"):
 		waits := object{"reason": "ImagePullBackOff", "message": "the pod waits: " + hostile}
 		body["items"] = []object{{
