@@ -58,21 +58,15 @@ func (pic *picture) in(region string) []*site {
 
 // started returns the replicas that the StatefulSets of a region ask for.
 func (pic *picture) started(region string) []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, s := range pic.in(region) {
-		for _, p := range s.pools {
-			out = append(out, p.firstReplicas(p.replicas())...)
-		}
-	}
-	return out
+	return firstIn(pic, region, (*pool).replicas)
 }
 
-// countedIn returns the replicas of a region that the database counts on, also those that no StatefulSet asks for any more.
-func countedIn(pic *picture, region string) []regions.ReplicaID {
+// firstIn returns so many replicas of each pool of a region.
+func firstIn(pic *picture, region string, n func(*pool) int) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range pic.in(region) {
 		for _, p := range s.pools {
-			out = append(out, p.firstReplicas(p.members)...)
+			out = append(out, p.firstReplicas(n(p))...)
 		}
 	}
 	return out
@@ -131,7 +125,7 @@ func refuseLostVolumes(pic *picture, d *draft, region string) {
 // steps adds the steps that end the replicas of a region. If lasts is not 0, the recorded evacuation expires after that time;
 // otherwise it lasts until the region is restored.
 func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
-	leaving := countedIn(pic, e.Region)
+	leaving := firstIn(pic, e.Region, func(p *pool) int { return p.members }) // also those that no StatefulSet asks for any more
 	if pic.leaves(e.Region) {
 		leaving = pic.home(e.Region) // replicas that an earlier run told to end may still be there
 	}

@@ -126,6 +126,17 @@ func TestAPodOnItsWayOutIsNotRemounted(t *testing.T) {
 	}
 }
 
+// A pod that ends is not taken for one with a full disk, which would be restarted before anybody has asked for the database's health.
+func TestAPodThatEndsIsRemountedLikeTheOthers(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "cockroachdb")
+	s.want.Size, s.claims["use1"], s.wish = "20Gi", asks("20Gi", regions.ResizeInUse, 0), restartToGrow
+	s.put("use1/bank", "pods=A-")
+	steps := s.plan().Steps
+	at := slices.IndexFunc(steps, func(s planner.Step) bool { return s.ID == "use1/remount/bank-0" })
+	assert.Equal(t, steps[at].Payload.Condition, planner.ConditionReady)
+}
+
 func TestCourseOfGrowth(t *testing.T) {
 	t.Parallel()
 	grown, anew := inEach("grow/data-bank-0"), inEach("remake/bank")

@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 )
 
 // A destroy ends pods that have lost their StatefulSet, and is not done while a finalizer keeps that. If it is killed after it has
@@ -20,12 +19,7 @@ func TestDestroyOfWhatIsHalfGone(t *testing.T) {
 	b := newBank(t, sandbox(t, "gate-on"), "halfgone")
 	b.apply()
 	sets := b.sandbox.clients["usw1"].AppsV1().StatefulSets("halfgone")
-	finalizers := func(list string) {
-		_, err := sets.Patch(t.Context(), "halfgone", types.MergePatchType, []byte(`{"metadata":{"finalizers":`+list+`}}`),
-			metav1.PatchOptions{})
-		assert.NilError(t, err)
-	}
-	finalizers(`["example.com/slow"]`)
+	b.keeps("usw1", "statefulsets")
 	assert.NilError(t, sets.Delete(t.Context(), "halfgone", metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationOrphan)}))
 	b.write(func(s *settings) { s.Timeout = "15s" })
 	b.expect(1, "destroy", "--auto-approve")
@@ -33,7 +27,7 @@ func TestDestroyOfWhatIsHalfGone(t *testing.T) {
 	assert.NilError(t, err)
 	assert.Equal(t, len(pods.Items), 0)
 
-	finalizers("null")
+	b.letsGo("usw1", "statefulsets")
 	erase := []string{"destroy", "--delete-data", "halfgone", "--auto-approve"}
 	b.killedAfter("DELETE namespaces", http.StatusOK, erase...)
 	b.expect(0, erase...)

@@ -158,12 +158,18 @@ func (b *bank) keeps(cluster, resource string) {
 	b.patchesOwn(cluster, resource, `{"metadata": {"finalizers": ["example.com/slow"]}}`)
 }
 
+// letsGo takes that finalizer away.
+func (b *bank) letsGo(cluster, resource string) {
+	b.t.Helper()
+	b.patchesOwn(cluster, resource, `{"metadata": {"$deleteFromPrimitiveList/finalizers": ["example.com/slow"]}}`)
+}
+
 // outlasts runs a command, lets that object go once the command waits for it, and expects success.
 func (b *bank) outlasts(cluster, resource string, args ...string) {
 	b.t.Helper()
 	run := b.start(args...)
 	run.WaitFor(b.t, "", "example.com/slow")
-	b.patchesOwn(cluster, resource, `{"metadata": {"$deleteFromPrimitiveList/finalizers": ["example.com/slow"]}}`)
+	b.letsGo(cluster, resource)
 	assert.Equal(b.t, run.Wait(), 0, run.Output())
 }
 

@@ -100,7 +100,7 @@ func (n *notices) say(line string) {
 
 // outwaits is how long a command waits, before it makes a plan, for something that passes by itself: Kubernetes takes some
 // seconds to empty a namespace.
-const outwaits = 2 * time.Minute
+const outwaits = planner.GoesWithin
 
 // Settled looks at the clusters for a plan, once everything that passes by itself has passed (Outwait).
 func Settled(ctx context.Context, s *Session, w *Clusters) ([]planner.Observation, error) {
@@ -154,22 +154,10 @@ func outwait(
 // outlast looks at the clusters again and again while objects of the overlays are being deleted, unless the caller has little patience.
 // It returns what it saw last.
 func outlast(ctx context.Context, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
-	said := &notices{out: w.Narration}
-	for until := w.Now().Add(planner.GoesWithin); w.Patience == 0 && w.Now().Before(until); {
-		awaited := strings.Join(planner.Fleeting(w.Input(observed)), "; ")
-		if awaited == "" {
-			break
-		}
-		said.change(fmt.Sprintf("waiting until %s, at most %s", awaited, planner.GoesWithin))
-		if !passes(ctx, time.Second) {
-			return nil, context.Cause(ctx)
-		}
-		var err error
-		if observed, err = observeAll(ctx, w, true); err != nil {
-			return nil, err
-		}
+	if w.Patience > 0 {
+		return observed, nil
 	}
-	return observed, nil
+	return outwait(ctx, w, observed, planner.Fleeting, func() ([]planner.Observation, error) { return observeAll(ctx, w, true) })
 }
 
 // passes tells whether the time passes before ctx is done.
