@@ -61,7 +61,7 @@ func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBac
 // when the last run has added most of them.
 func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
-		if r.Doubt != "" && r.Topology != "" && r.Outcome == OutcomeDone && !r.Untried && r.Sets != last.Sets {
+		if r.Doubt != "" && r.Topology != "" && r.worked() && r.Sets != last.Sets {
 			return fmt.Errorf("the run to go back to would be %s, but %s", InLine(r.ID), r.Doubt)
 		}
 	}
