@@ -27,6 +27,8 @@ type Cluster struct {
 	// Offers and Policies, the NetworkPolicies of the namespace, are read only if the database is to spread.
 	Offers   regions.ClusterResources
 	Policies []map[string]any
+	// HasClass says which of ReferencedClasses exist in a cluster of Options.Into. A class that could not be looked up has no entry.
+	HasClass map[ClassRef]bool
 	// CronJobs are those of the namespace. CronJobsForbidden is set if listing them was denied.
 	CronJobs          []map[string]any
 	CronJobsForbidden bool

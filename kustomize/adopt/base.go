@@ -215,6 +215,10 @@ func commonList(versions [][]any, at string) (any, [][]operation) {
 		value, more := common(values, fmt.Sprintf("%s/%d", at, i))
 		out[i] = value
 		for j := range more {
+			if len(more[j]) > 0 && (strings.HasSuffix(at, "/containers") || strings.HasSuffix(at, "/initContainers")) {
+				// The patch must fail, not change another container, if one is later inserted into the base.
+				operations[j] = append(operations[j], operation{"test", fmt.Sprintf("%s/%d/name", at, i), text(value, "name")})
+			}
 			operations[j] = append(operations[j], more[j]...)
 		}
 	}

@@ -2,7 +2,6 @@ package adopt
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +21,7 @@ func (w *way) checkOld() {
 		w.checkNeeded(c, referencesOf(c.sets))
 		w.checkVolumes(c, set)
 		w.checkServices(c)
+		w.noteSourceBudgets(c)
 		if slices.ContainsFunc(items(w.container(c), "env"), func(e map[string]any) bool { return text(e, "name") == "QUORATE_POD" }) {
 			w.refuse(c.Name, "StatefulSet %s has its names from quorate already: go on with `quorate apply` of the topology that gave "+
 				"them, and add clusters there", w.set)
@@ -120,7 +120,8 @@ func (w *way) checkServices(c collected) {
 // checkNew looks at the clusters into which the database is to go, and gives them what they need beside the base.
 func (w *way) checkNew() {
 	first := w.clusters[0]
-	set := first.sets[0]
+	set, inBase := first.sets[0], named(w.baseObjects("StatefulSet"), "StatefulSet", w.set)
+	w.noteDependencies(inBase)
 	for i := w.old; i < len(w.clusters); i++ {
 		c := &w.clusters[i]
 		if named(c.Objects, "StatefulSet", w.set) != nil {
@@ -136,7 +137,9 @@ func (w *way) checkNew() {
 				"/spec/podManagementPolicy", "Parallel")
 		}
 		w.bindAccounts(c)
-		w.checkClasses(c, set)
+		w.adaptClaims(c, inBase)
+		w.adaptScheduling(c, inBase)
+		w.adaptBudgets(c)
 		w.checkNodes(c, set)
 	}
 }
@@ -166,9 +169,7 @@ func (w *way) checkRegions() {
 
 // patch sets one field of an object of the base in this cluster.
 func (f *collected) patch(why string, object map[string]any, path, value string) {
-	target := fmt.Sprintf("- target: {kind: %s, name: %s}", text(object, "kind"), scalar(regexp.QuoteMeta(nameOf(object))))
-	f.patches = append(f.patches, "# "+regions.OneLine(why), target, "  patch: |",
-		fmt.Sprintf("    - {op: add, path: %s, value: %s}", path, scalar(value)))
+	f.addPatch(why, object, jsonOp("add", path, value))
 }
 
 // bindAccounts gives the Roles to the accounts of a cluster's own namespace: kustomize leaves the one that a binding names.
@@ -183,29 +184,6 @@ func (w *way) bindAccounts(c *collected) {
 			if text(subject, "namespace") == first.Namespace {
 				c.patch("The account is in this cluster's namespace.", binding, fmt.Sprintf("/subjects/%d/namespace", i), c.Namespace)
 			}
-		}
-	}
-}
-
-// checkClasses gives a cluster that lacks a StorageClass of the base its default one.
-func (w *way) checkClasses(c *collected, set map[string]any) {
-	if slices.Contains(c.Offers.NotLooked, "storage classes") {
-		return
-	}
-	classes := c.Offers.StorageClasses
-	usual := slices.IndexFunc(classes, func(s regions.StorageClass) bool { return s.Default })
-	for i, claim := range items(set, "spec", "volumeClaimTemplates") {
-		name := text(claim, "spec", "storageClassName")
-		switch {
-		case slices.ContainsFunc(classes, func(s regions.StorageClass) bool { return s.Name == name }):
-		case usual < 0:
-			w.note("%s has no StorageClass for volume %s, and no default one: make one first, or name another by a patch in %s", c.Name,
-				nameOf(claim), SpreadFile)
-		case name != "":
-			c.patch("The cluster has no StorageClass "+name+"; this is its default one.", set,
-				fmt.Sprintf("/spec/volumeClaimTemplates/%d/spec/storageClassName", i), classes[usual].Name)
-			w.note("%s has no StorageClass %s, so %s gives it its default one, %s: check that these disks suit the database", c.Name, name,
-				SpreadFile, classes[usual].Name)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -56,6 +57,12 @@ const scaleInProtection = `  # Removing replicas or clusters needs --allow-remov
 func LacksOnlyScaleInProtection(existing, generated []byte) bool {
 	before, after, found := strings.Cut(string(generated), scaleInProtection)
 	return found && string(existing) == before+after
+}
+
+// WithoutNameTests returns a generated file without the JSON patch operations that test the name of a container or volume, which
+// earlier versions did not write.
+func WithoutNameTests(generated []byte) []byte {
+	return regexp.MustCompile(`(?m)^(- op: test\n  path: .*\n  value: .*| +- \{op: test, .*)\n`).ReplaceAll(generated, nil)
 }
 
 func topologyText(clusters []collected, sets []string, db database, o Options, name, survive string) string {

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -94,7 +96,7 @@ func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
 	if err != nil {
 		return err
 	}
-	a.keepUnprotectedTopologies(o.dir, result.Files)
+	a.keepEarlierFiles(o.dir, result.Files)
 	if err := writeNew(o.dir, result.Files); err != nil {
 		return failure.Invalid(err)
 	}
@@ -115,11 +117,16 @@ func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
 	return nil
 }
 
-// keepUnprotectedTopologies accepts the topologies that an earlier version wrote, so that re-running adopt in their directory still works.
-func (a adoptCmd) keepUnprotectedTopologies(dir string, files map[string][]byte) {
-	for _, name := range []string{"topology.yaml", adopt.SpreadFile} {
+// keepEarlierFiles accepts the files that an earlier version wrote, so that re-running adopt in their directory still works.
+func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(dir, name)
-		if existing, err := os.ReadFile(path); err == nil && adopt.LacksOnlyScaleInProtection(existing, files[name]) {
+		existing, err := os.ReadFile(path)
+		switch earlier := adopt.WithoutNameTests(files[name]); {
+		case err != nil:
+		case bytes.Equal(existing, earlier):
+			files[name] = existing
+		case adopt.LacksOnlyScaleInProtection(existing, earlier):
 			files[name] = existing
 			fmt.Fprintf(a.err, "note: %s is kept as it is; consider adding `scaleInProtection: enabled` to its spec\n", path)
 		}

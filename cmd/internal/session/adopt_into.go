@@ -18,7 +18,11 @@ import (
 
 // FindRoom reads what the clusters offer to a database that is to spread over them, and refuses those whose pods have the same addresses.
 func FindRoom(ctx context.Context, s *Session, clusters []adopt.Cluster) error {
+	classes := adopt.ReferencedClasses(clusters)
 	err := askEach(s, clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
+		if c.HasClass, err = lookUpClasses(ctx, opened, classes); err != nil {
+			return err
+		}
 		if c.Offers, err = opened.ReadResources(ctx, c.Namespace, time.Now); err == nil {
 			c.Policies, err = opened.NetworkPolicies(ctx, c.Namespace)
 		}
@@ -35,6 +39,21 @@ func FindRoom(ctx context.Context, s *Session, clusters []adopt.Cluster) error {
 		}
 	}
 	return judgeNetwork(s, sites, "pod-addresses")
+}
+
+// lookUpClasses returns which of the classes exist in a cluster. It omits those that these credentials may not read.
+func lookUpClasses(ctx context.Context, c *kube.Cluster, classes []adopt.ClassRef) (map[adopt.ClassRef]bool, error) {
+	out := map[adopt.ClassRef]bool{}
+	for _, ref := range classes {
+		exists, err := kube.HasClass(ctx, c, ref.Kind, ref.Name)
+		if _, forbidden := errors.AsType[*kube.Forbidden](err); forbidden {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		out[ref] = exists
+	}
+	return out, nil
 }
 
 // ProbeBetween starts a pod in every cluster of a topology that is not written yet, lets each connect to the others at the database's

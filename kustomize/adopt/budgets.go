@@ -1,0 +1,62 @@
+package adopt
+
+import (
+	"fmt"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// blocksDrains reports whether a PodDisruptionBudget allows no eviction although all of a cluster's replicas are healthy, and the
+// setting responsible. Like the disruption controller, it rounds percentages up.
+func blocksDrains(budget map[string]any, replicas int) (setting string, blocks bool) {
+	for _, field := range []string{"minAvailable", "maxUnavailable"} {
+		if at(budget, "spec", field) == nil {
+			continue
+		}
+		value := intstr.Parse(fmt.Sprint(at(budget, "spec", field)))
+		allowed, err := intstr.GetScaledValueFromIntOrPercent(&value, replicas, true)
+		if field == "minAvailable" {
+			allowed = replicas - allowed
+		}
+		return field + ": " + value.String(), err == nil && replicas > 0 && allowed <= 0
+	}
+	return "", false
+}
+
+// oneUnavailableOps returns the operations that replace minAvailable with maxUnavailable: 1, which suits any number of replicas.
+func oneUnavailableOps() []string {
+	return []string{jsonOp("remove", "/spec/minAvailable", nil), jsonOp("add", "/spec/maxUnavailable", 1)}
+}
+
+// adaptBudgets relaxes the budgets that would block every drain in a new cluster because it has fewer replicas. A budget that
+// allows no eviction in the source cluster either is taken to be intentional.
+func (w *way) adaptBudgets(c *collected) {
+	for _, budget := range w.baseObjects("PodDisruptionBudget") {
+		setting, blocks := blocksDrains(budget, c.sizes[w.set])
+		_, intentional := blocksDrains(budget, number(w.clusters[0].sets[0], 1, "spec", "replicas"))
+		switch {
+		case !blocks:
+		case intentional:
+			w.note("PodDisruptionBudget %s (%s) blocks every node drain in %s, and will do so in the new clusters: if that is not "+
+				"intended, set maxUnavailable: 1 instead", nameOf(budget), setting, w.clusters[0].Name)
+		default:
+			c.addPatch("With this number of replicas, "+setting+" would block every node drain.", budget, oneUnavailableOps()...)
+			w.note("%s: with replicas: %d, PodDisruptionBudget %s (%s) would block every node drain, so %s sets maxUnavailable: 1 there",
+				c.Name, c.sizes[w.set], nameOf(budget), setting, SpreadFile)
+		}
+	}
+}
+
+// noteSourceBudgets names the budgets that will block every drain once a source cluster is scaled down. The patch is only
+// suggested, since the owner of that cluster chose the budget.
+func (w *way) noteSourceBudgets(c collected) {
+	for _, budget := range ofKind(c.objects, "PodDisruptionBudget") {
+		setting, blocks := blocksDrains(budget, c.sizes[w.set])
+		if _, already := blocksDrains(budget, number(c.sets[0], 1, "spec", "replicas")); blocks && !already {
+			w.note("%s: after the scale-down to replicas: %d, PodDisruptionBudget %s (%s) will block every node drain. Add this to the "+
+				"cluster's entry in %s: patches: [{target: {kind: PodDisruptionBudget, name: %s}, patch: \"- %s\"}]", c.Name, c.sizes[w.set],
+				nameOf(budget), setting, SpreadFile, nameOf(budget), strings.Join(oneUnavailableOps(), `\n- `))
+		}
+	}
+}
