@@ -1,8 +1,8 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -21,11 +21,11 @@ func changeableSetFields() []string {
 // fixedSetFields is how API servers begin to say that another field has changed.
 const fixedSetFields = "updates to statefulset spec for fields other than"
 
-// refuseRejected refuses a plan with an object that the API server rejects. For fields that can never change, it says which
-// these are, their values before and after, and what to do, instead of quoting the API server.
+// refuseRejected refuses a plan with an object that the API server rejects, and quotes the server's reason. If immutable fields are
+// the only reason, it lists their old and new values instead.
 func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 	if o.Rejected == "" && !pic.initialised && o.Ref.Is("StatefulSet") && s.makesOtherVolumes(o.Ref.Name) {
-		o.Rejected = fixedSetFields // its claims may have no volumes that could grow
+		o.Rejected = "spec: Forbidden: " + fixedSetFields // its claims may have no volumes that could grow
 	}
 	if o.Rejected == "" {
 		return
@@ -39,15 +39,22 @@ func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 		Message: fmt.Sprintf("%s: the API server refuses %s: %s", s.name, o.Ref, o.Rejected),
 		Hint:    refusedHint(s.cluster, o),
 	}
-	if fields := immutableFields(o); len(fields) > 0 {
+	onlyImmutable := refusal.Hint == ""
+	if RejectsImmutableField(o.Rejected) {
+		if !onlyImmutable {
+			refusal.Hint += "; for the immutable field: "
+		}
+		refusal.Hint += immutableHint(s.cluster, o.Ref) + recreateHint(pic, s, o.Ref)
+	}
+	if fields := immutableFields(o); len(fields) > 0 && onlyImmutable {
 		var texts []string
 		for _, f := range fields {
 			texts = append(texts, f.String())
 		}
 		refusal.Message = fmt.Sprintf("%s: %s: Kubernetes does not allow a change of %s once the object exists: %s",
 			s.name, o.Ref, fieldsText(fields), strings.Join(texts, "; "))
-		refusal.Hint = immutableHint(s.cluster, o.Ref) + recreateHint(pic, s, o.Ref)
 	}
+	refusal.Hint = cmp.Or(refusal.Hint, "correct the object in the topology or in the base; nothing was changed")
 	d.refuse(refusal)
 }
 
@@ -75,7 +82,7 @@ func recreateHint(pic *picture, s *site, ref regions.ObjectRef) string {
 // free ones are: Kubernetes does not give out the low end of the range by itself (KEP-3070).
 func refusedHint(c regions.Cluster, o regions.ObjectState) string {
 	if !o.Ref.Is("Service") || !strings.Contains(o.Rejected, "failed to allocate IP") {
-		return rejectedHint(o)
+		return regions.OneLine(RejectionHint(o.Rejected))
 	}
 	return fmt.Sprintf("give %s another fixed address (for the name server: dnsServers in the topology): a free one at the low end of the "+
 		"cluster's Service range, which Kubernetes does not give out by itself; to see those in use: kubectl --context %s get services "+
@@ -85,18 +92,6 @@ func refusedHint(c regions.Cluster, o regions.ObjectState) string {
 // jobHint says what to do about the changed pod template of a Job that exists.
 const jobHint = "a Job's pod template cannot change; put the old one back, or give the Job another name: then it runs again, and the old " +
 	"one is deleted"
-
-// rejectedHint says what to do about an object that the API server rejects. If it does not exist yet, there is no old value to put back.
-func rejectedHint(o regions.ObjectState) string {
-	switch {
-	case o.Live == nil:
-	case o.Ref.Is("Job"):
-		return jobHint
-	case o.Ref.Is("StatefulSet"):
-		return "a StatefulSet's volumeClaimTemplates, serviceName, selector and podManagementPolicy cannot change; put the old value back"
-	}
-	return "correct the object in the topology or in the base; nothing was changed"
-}
 
 func fieldsText(fields []FieldChange) string {
 	if len(fields) == 1 {
@@ -111,20 +106,24 @@ func immutableFields(o regions.ObjectState) []FieldChange {
 	if o.Live == nil {
 		return nil
 	}
-	changes := diffObjects(comparableLive(o), o.After)
-	if strings.Contains(o.Rejected, fixedSetFields) {
-		return slices.DeleteFunc(changes, func(f FieldChange) bool {
-			top, _, _ := strings.Cut(strings.TrimPrefix(f.Path, "spec."), ".")
-			top, _, _ = strings.Cut(top, "[")
-			return !strings.HasPrefix(f.Path, "spec.") || slices.Contains(changeableSetFields(), top)
-		})
+	immutable := slices.DeleteFunc(fieldErrors(o.Rejected), func(e fieldError) bool { return !e.isImmutable() })
+	return slices.DeleteFunc(diffObjects(comparableLive(o), o.After), func(f FieldChange) bool {
+		return !slices.ContainsFunc(immutable, func(e fieldError) bool { return e.covers(f.Path) })
+	})
+}
+
+// covers reports whether an error about an immutable field is about the changed field at this path.
+func (e fieldError) covers(path string) bool {
+	if strings.Contains(e.detail, fixedSetFields) {
+		top, _, _ := strings.Cut(strings.TrimPrefix(path, "spec."), ".")
+		top, _, _ = strings.Cut(top, "[")
+		return strings.HasPrefix(path, "spec.") && !slices.Contains(changeableSetFields(), top)
 	}
-	refused := regexp.MustCompile(`(?:^|[ [])([a-zA-Z][\w.[\]]*): Invalid value: .*(?:field is immutable|may not change once set)`).FindStringSubmatch(o.Rejected)
-	if refused == nil {
-		return nil
+	if strings.Contains(e.detail, "except resources.requests") && strings.HasPrefix(path, "spec.resources.requests") {
+		return false // the size of a PVC
 	}
-	path := strings.TrimSuffix(refused[1], "[0]")
-	return slices.DeleteFunc(changes, func(f FieldChange) bool { return !sameOutline(path, f.Path) && !sameOutline(f.Path, path) })
+	field := strings.TrimSuffix(e.field, "[0]")
+	return sameOutline(field, path) || sameOutline(path, field) || field == "spec.clusterIPs" && path == "spec.clusterIP"
 }
 
 // immutableHint says what to do about a field that cannot change.
@@ -134,6 +133,8 @@ func immutableHint(c regions.Cluster, ref regions.ObjectRef) string {
 		return "put the old value back; only the size and the class of its volumes can change, once there is a database"
 	case ref.Is("Job"):
 		return jobHint
+	case hasData(ref):
+		return "put the old value back"
 	}
 	return fmt.Sprintf("put the old value back; or, if %s can be away for a moment, delete it, and apply creates it again: kubectl "+
 		"--context %s -n %s delete %s %s",

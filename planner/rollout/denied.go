@@ -1,6 +1,11 @@
 package rollout
 
-import "errors"
+import (
+	"errors"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
 
 // ErrDenied is what errors.Is finds if an API server rejected a write because of RBAC, an admission policy or a ResourceQuota. Retrying
 // does not help.
@@ -20,4 +25,16 @@ func ifDenied(err error, next string) error {
 		return err
 	}
 	return advised{err, next}
+}
+
+// ifRejected adds the next step to the error of a write whose object the API server rejected. The plan's dry run did not see this:
+// it was not permitted, or the cluster has changed since.
+func ifRejected(err error) error {
+	if hint := planner.RejectionHint(err.Error()); hint != "" {
+		return advised{err, regions.OneLine(hint) + "; then re-run the command"}
+	}
+	if planner.RejectsImmutableField(err.Error()) {
+		return advised{err, "revert the immutable field in the topology or in the base; then re-run the command"}
+	}
+	return err
 }

@@ -82,7 +82,7 @@ func (a applyStep) apply(ctx context.Context, object map[string]any) error {
 		}
 	}
 	if err := a.Objects.Apply(ctx, a.step.Cluster, object, over); err != nil {
-		return fmt.Errorf("apply %s in %s: %w", ref, a.step.Cluster, err)
+		return ifRejected(fmt.Errorf("apply %s in %s: %w", ref, a.step.Cluster, err))
 	}
 	return a.wrote(ref.String(), "")
 }

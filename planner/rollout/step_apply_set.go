@@ -95,7 +95,7 @@ func (a applyStep) known(ctx context.Context, pool string) error {
 
 func (a applyStep) install(ctx context.Context, object map[string]any, ref regions.ObjectRef) error {
 	if err := a.StatefulSets.Install(ctx, a.step.Cluster, object, a.wanted(ref.Name)); err != nil {
-		return fmt.Errorf("create %s in %s: %w", ref, a.step.Cluster, err)
+		return ifRejected(fmt.Errorf("create %s in %s: %w", ref, a.step.Cluster, err))
 	}
 	return a.wrote(ref.String(), "")
 }

@@ -139,7 +139,7 @@ func (o objects) patch(
 	err := o.repeated(ctx, attempt, func(ctx context.Context) error {
 		var err error
 		after, err = t.client.Apply(ctx, t.ref.Name, object, opts)
-		return redact(object, err)
+		return withoutLongValues(redact(object, err))
 	})
 	if err != nil {
 		return nil, err

@@ -3,10 +3,27 @@ package kube
 import (
 	"encoding/json"
 	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
 // longValue is up to how many bytes a refused value is worth reading.
 const longValue = 80
+
+// shortenedError is an error whose text omits long values.
+type shortenedError struct{ error }
+
+func (e shortenedError) Error() string { return withoutValues(e.error.Error()) }
+
+func (e shortenedError) Unwrap() error { return e.error }
+
+// withoutLongValues shortens the text of a validation error, in which a quoted pod template would bury the reason.
+func withoutLongValues(err error) error {
+	if apierrors.IsInvalid(err) {
+		return shortenedError{err}
+	}
+	return err
+}
 
 // withoutValues drops from the API server's sentence the long values that it quotes, such as a
 // whole pod template before "field is immutable" (apimachinery, field.Error: <path>: <kind>: <value>: <detail>).
