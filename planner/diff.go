@@ -17,7 +17,7 @@ const masked = "(secret)"
 // that they change, but never what they are.
 func diffObjects(before, after map[string]any) []FieldChange {
 	var out []FieldChange
-	diffMaps("", before, after, &out)
+	diffMaps("", before, regions.WithQuantitiesOf(after, before), &out)
 	if kindOf(before) == "Secret" || kindOf(after) == "Secret" {
 		maskSecrets(out)
 	}
@@ -71,7 +71,7 @@ func joinPath(path, key string) string {
 }
 
 func diffValues(path string, before, after any, out *[]FieldChange) {
-	if equalValues(before, after) {
+	if identical(before, after) {
 		return
 	}
 	bm, bIsMap := before.(map[string]any)

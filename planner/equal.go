@@ -4,17 +4,43 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
+
+	"quorate.dev/quorate/regions"
 )
 
-// equalValues compares JSON-like values. Numbers compare by value, since one side may come from YAML and the other from JSON.
+// equalValues is like identical, but the quantities in objects and pod templates compare by value.
 func equalValues(a, b any) bool {
+	first, _ := a.(map[string]any)
+	if second, isObject := b.(map[string]any); isObject {
+		b = regions.WithQuantitiesOf(second, first)
+	}
+	return identical(a, b)
+}
+
+// sameFieldValue compares two values of the field at a path as JSON text, since one may come from a file. Quantities in
+// them compare by value.
+func sameFieldValue(path string, a, b any) bool {
+	normalized := func(value any) string {
+		var object map[string]any
+		for _, key := range slices.Backward(strings.Split(path, ".")) {
+			object = map[string]any{key: value}
+			value = object
+		}
+		return compactJSON(regions.NormalizeQuantities(object))
+	}
+	return normalized(a) == normalized(b)
+}
+
+// identical compares JSON-like values. Numbers compare by value, since one side may come from YAML and the other from JSON.
+func identical(a, b any) bool {
 	switch av := a.(type) {
 	case map[string]any:
 		bv, ok := b.(map[string]any)
-		return ok && maps.EqualFunc(av, bv, equalValues)
+		return ok && maps.EqualFunc(av, bv, identical)
 	case []any:
 		bv, ok := b.([]any)
-		return ok && slices.EqualFunc(av, bv, equalValues)
+		return ok && slices.EqualFunc(av, bv, identical)
 	}
 	if isNumber(a) && isNumber(b) {
 		return equalNumbers(reflect.ValueOf(a), reflect.ValueOf(b))

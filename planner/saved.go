@@ -112,10 +112,19 @@ func clusterBasis(s *site) ClusterBasis {
 	return out
 }
 
-func renderedDigests(desired []map[string]any) []RenderedDigest {
+func renderedDigests(desired []map[string]any) []RenderedDigest { return comparableDigests(nil, desired) }
+
+// comparableDigests returns the digests of objects, which cover quantities by value. Earlier versions digested them as written; if
+// a saved plan has that digest for an object, it is returned instead.
+func comparableDigests(saved []RenderedDigest, desired []map[string]any) []RenderedDigest {
 	out := []RenderedDigest{}
 	for _, object := range desired {
-		out = append(out, RenderedDigest{RefOf(object), digestOf(withoutSecretValues(object))})
+		object = withoutSecretValues(object)
+		digest := RenderedDigest{RefOf(object), digestOf(object)}
+		if !slices.Contains(saved, digest) {
+			digest.Digest = digestOf(regions.NormalizeQuantities(object))
+		}
+		out = append(out, digest)
 	}
 	slices.SortFunc(out, func(a, b RenderedDigest) int { return a.Object.Compare(b.Object) })
 	return out

@@ -38,7 +38,7 @@ func (s *Saved) MovedOffline(in Input) []Moved {
 	}
 	for _, c := range in.Topology.OrderedClusters() {
 		if saved := s.cluster(c.Name); saved != nil {
-			out = append(out, movedObjects(c.Name, saved.Objects, renderedDigests(in.Desired[c.Name]))...)
+			out = append(out, movedObjects(c.Name, saved.Objects, comparableDigests(saved.Objects, in.Desired[c.Name]))...)
 		}
 	}
 	return out
@@ -229,8 +229,7 @@ func (s *Saved) takesOver(now ObjectChange) bool {
 	})
 }
 
-// movedField says how a field change differs from the one in the saved plan. Values are compared as JSON text, since one side
-// comes from a file.
+// movedField says how a field change differs from the one in the saved plan.
 func movedField(was *ObjectChange, now FieldChange) string {
 	path := regions.InLine(now.Path)
 	before, after := valueTexts(now.Before, now.After)
@@ -241,10 +240,10 @@ func movedField(was *ObjectChange, now FieldChange) string {
 		for _, f := range was.Fields {
 			switch {
 			case f.Path != now.Path:
-			case compactJSON(f.After) != compactJSON(now.After):
+			case !sameFieldValue(f.Path, f.After, now.After):
 				would, planned := valueTexts(now.After, f.After)
 				return fmt.Sprintf("%s would become %s, but the plan makes it %s", path, would, planned)
-			case compactJSON(f.Before) != compactJSON(now.Before):
+			case !sameFieldValue(f.Path, f.Before, now.Before):
 				once, present := valueTexts(f.Before, now.Before)
 				return fmt.Sprintf("%s was %s and is now %s", path, once, present)
 			default:

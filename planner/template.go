@@ -18,8 +18,9 @@ func podTemplate(set map[string]any) map[string]any {
 // template restarts only the pods that had left it.
 func revisionOf(revisions []regions.Revision, template map[string]any) string {
 	name, number := "", int64(-1)
+	template = regions.CanonicalQuantities(plainTemplate(template))
 	for _, r := range revisions {
-		if r.Number > number && equalValues(plainTemplate(r.Template), plainTemplate(template)) {
+		if r.Number > number && identical(regions.CanonicalQuantities(plainTemplate(r.Template)), template) {
 			name, number = r.Name, r.Number
 		}
 	}

@@ -93,7 +93,7 @@ func (c *changed) byVolumes() {
 			if now.Class != want.Class {
 				c.add(regions.Change{Kind: regions.ChangeStorage, From: now.Class, To: want.Class})
 			}
-			if now.Size != want.Size {
+			if regions.Bytes(now.Size) != regions.Bytes(want.Size) {
 				c.add(regions.Change{Kind: regions.ChangeStorage, From: now.Size, To: want.Size})
 			}
 		}

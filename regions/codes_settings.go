@@ -2,6 +2,9 @@ package regions
 
 import "fmt"
 
+// CodeFractionalSize is the code of both the warning and the refusal for a size that is not a whole number of bytes.
+const CodeFractionalSize = "fractional-size"
+
 func settingCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeMissingName, SeverityError, "a name is not written"},
@@ -21,6 +24,8 @@ func settingCodes() []CodeDoc {
 		{codeInvalidStorageClass, SeverityError, "storage.className is not a DNS name"},
 		{codeInvalidQuantity, SeverityError, "a value is not a Kubernetes quantity above zero, or its unit cannot be meant, such as " +
 			"512m (half a byte) of memory"},
+		{CodeFractionalSize, SeverityWarning, "a volume size or dataQuota is not a whole number of bytes, such as 1.6Ti; a plan that " +
+			"introduces it is refused"},
 		{codeQuotaOverVolume, SeverityError, "dataQuota is larger than the volumes of some cluster"},
 		{codeQuotaFillsVolume, SeverityWarning, "with as much data as dataQuota allows, a volume has no room for the database's other " +
 			"files"},

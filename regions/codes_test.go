@@ -70,6 +70,7 @@ func TestCodes(t *testing.T) {
 		codeTooLarge: true, codeEmptyFile: true, codeTooManyAliases: true, codeVotersMismatch: true,
 		codeEvenVoters: true, codeUpdatesStopService: true, codeNothingPromised: true, codeTooManyReplicas: true,
 		codeTooManyClusters:   true, // by TestSizes
+		CodeFractionalSize:    true, // by TestFractionalSizesInTopology
 		codeTwoRegions:        true, // by TestGoodTopologies
 		codeSeveralDNSServers: true, // by TestNameServerProblems
 		CodeOverlay:           true, // by the script validate.txtar of the command line

@@ -51,6 +51,7 @@ func (c workloadCheck) dataQuota() {
 			shorten(s.DataQuota))
 		return
 	}
+	c.wholeBytes(dataQuotaPath, s.DataQuota)
 	if Bytes(s.DataQuota) > Bytes(rules.Suggested) {
 		c.warnf(dataQuotaPath, codeLargeQuota, "try first how long a replica takes to start and to be copied with that much data",
 			"dataQuota %s is more than the %s that %s suggests at most", s.DataQuota, rules.Suggested, s.Profile)

@@ -50,16 +50,20 @@ func between(before, after *Topology) []Change {
 			out = append(out, Change{Kind: ChangeReplicas, Where: c.Name, From: strconv.Itoa(a), To: strconv.Itoa(b)})
 		}
 	}
-	if a, b := before.Spec.Resources, after.Spec.Resources; !maps.Equal(a.Requests, b.Requests) || !maps.Equal(a.Limits, b.Limits) {
+	if a, b := before.Spec.Resources, after.Spec.Resources; !sameAmounts(a.Requests, b.Requests) || !sameAmounts(a.Limits, b.Limits) {
 		out = append(out, Change{Kind: ChangeResources})
 	}
-	if a, b := before.Spec.Storage.Size, after.Spec.Storage.Size; a != b {
+	if a, b := before.Spec.Storage.Size, after.Spec.Storage.Size; Bytes(a) != Bytes(b) {
 		out = append(out, Change{Kind: ChangeStorage, From: a, To: b})
 	}
 	if a, b := dataQuotaOf(before), dataQuotaOf(after); Bytes(a) != Bytes(b) {
 		out = append(out, Change{Kind: ChangeQuota, From: a, To: b})
 	}
 	return out
+}
+
+func sameAmounts(a, b map[string]string) bool {
+	return maps.EqualFunc(a, b, func(x, y string) bool { return x == y || SameQuantity(x, y) })
 }
 
 func replicasIn(t *Topology, c Cluster) int {

@@ -55,6 +55,7 @@ func (c workloadCheck) unitsAt(owner string, storage Storage, r Resources) {
 		}
 	}
 	check(owner+".storage.size", "storage", storage.Size)
+	c.wholeBytes(owner+".storage.size", storage.Size)
 	for _, list := range []struct {
 		path   string
 		values map[string]string
@@ -62,5 +63,12 @@ func (c workloadCheck) unitsAt(owner string, storage Storage, r Resources) {
 		for _, name := range slices.Sorted(maps.Keys(list.values)) {
 			check(field(list.path, name), name, list.values[name])
 		}
+	}
+}
+
+// wholeBytes only warns, since a deployment may already run with such a size. Plans refuse to introduce one.
+func (c workloadCheck) wholeBytes(path, size string) {
+	if problem, hint := FractionalSize(size); problem != "" {
+		c.warnf(path, CodeFractionalSize, hint, "%s", problem)
 	}
 }

@@ -2,7 +2,9 @@ package regions
 
 import (
 	"maps"
+	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -89,6 +91,9 @@ func quantityText(value any) string {
 	case int64:
 		return SizeText(v)
 	case float64:
+		if v != math.Trunc(v) {
+			return strconv.FormatFloat(v, 'f', -1, 64)
+		}
 		return SizeText(int64(v))
 	}
 	return ""

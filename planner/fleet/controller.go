@@ -126,7 +126,7 @@ func (s *set) revisionFor(template map[string]any) string {
 		newest = max(newest, r.Number)
 	}
 	for i, r := range s.revisions {
-		if !reflect.DeepEqual(r.Template, template) {
+		if !reflect.DeepEqual(regions.CanonicalQuantities(r.Template), regions.CanonicalQuantities(template)) {
 			continue
 		}
 		if r.Number != newest {

@@ -30,7 +30,7 @@ func (c *cluster) compare(object map[string]any) regions.ObjectState {
 	live := c.objects[ref]
 	if s := c.sets[ref.Name]; ref.Is("StatefulSet") && s != nil {
 		live = setObject(s.object, s.spec.template, s.spec.replicas)
-		state.After = setObject(object, templateOf(object), s.spec.replicas)
+		state.After = setObject(object, regions.WithQuantitiesOf(templateOf(object), s.spec.template), s.spec.replicas)
 	} else if ending := c.ending[ref.Name]; ref.Is("StatefulSet") && ending != nil {
 		live = ending
 		state.After = setObject(object, templateOf(object), ending["spec"].(map[string]any)["replicas"].(int))
@@ -60,7 +60,7 @@ func (c *cluster) elsewhere(home string) planner.Observation {
 // ValidateServiceUpdate); empty: it takes the object.
 func rejected(ref regions.ObjectRef, live, after map[string]any) string {
 	was, _ := live["spec"].(map[string]any)
-	is, _ := after["spec"].(map[string]any)
+	is, _ := regions.WithQuantitiesOf(after, live)["spec"].(map[string]any)
 	if was == nil || is == nil {
 		return ""
 	}

@@ -43,7 +43,7 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 				return fmt.Errorf("apply %s: %s", ref, rejected(ref, s.object, object))
 			}
 			s.object = object
-			s.write(func(n *spec) { n.template = templateOf(object) })
+			s.write(func(n *spec) { n.template = regions.WithQuantitiesOf(templateOf(object), n.template) })
 		}
 		c.objects[ref] = object
 		c.installNameServer(ref)

@@ -14,8 +14,12 @@ import (
 var marks = []string{managedByLabel, "app.kubernetes.io/instance", "app.kubernetes.io/part-of"} //nolint:gochecknoglobals // constant
 
 // ours returns what ManagerQuorate applies of an object: neither the fields that ManagerRollout steps nor those that are left to others.
+// Quantities whose value does not change keep their live spelling.
 func ours(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	object = withoutRollout(object, live)
+	if live != nil {
+		object = &unstructured.Unstructured{Object: regions.WithQuantitiesOf(object.Object, live.Object)}
+	}
 	left := leftToOthers(object, live)
 	if len(left) == 0 {
 		return object
