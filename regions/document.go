@@ -19,6 +19,7 @@ func document(data []byte, file string, f *findings) *yaml.Node {
 			"%s has %d bytes; quorate reads at most %d", name(file), len(data), maxFileSize)
 		return nil
 	}
+	data = InUTF8(data)
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var doc yaml.Node
 	switch err := decoder.Decode(&doc); {

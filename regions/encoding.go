@@ -3,34 +3,98 @@ package regions
 import (
 	"bytes"
 	"encoding/binary"
+	"strconv"
+	"unicode"
 	"unicode/utf16"
+	"unicode/utf8"
 )
 
 const byteOrderMark = "\ufeff"
 
 // InUTF8 returns a text in UTF-8 without byte order marks, since most readers look for the ends of documents or blocks before
-// they consider the encoding. Text in that form is returned as it is, and so is text whose encoding cannot be determined. If a
-// byte order mark is missing, the zero beside the first character reveals UTF-16 (YAML 1.2.2, section 5.2).
+// they consider the encoding. Text in that form is returned as it is, and so is text whose encoding cannot be determined.
 func InUTF8(data []byte) []byte {
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}), len(data) > 1 && data[0] != 0 && data[1] == 0:
-		data = fromUTF16(data, binary.LittleEndian)
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}), len(data) > 1 && data[0] == 0 && data[1] != 0:
-		data = fromUTF16(data, binary.BigEndian)
-	}
-	data = withoutMarks(data)
+	data = withoutMarks(DetectEncoding(data).Decode(data))
 	if !bytes.Contains(data, []byte("\n")) { // lines may end with only a carriage return (section 5.4)
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
 	return data
 }
 
-func fromUTF16(data []byte, order binary.ByteOrder) []byte {
-	units := make([]uint16, len(data)/2) // half a character at the end is dropped
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
+// Encoding is UTF-8 (the zero value), UTF-16 or UTF-32.
+type Encoding struct {
+	width int // bytes per code unit
+	order interface {
+		binary.ByteOrder
+		binary.AppendByteOrder
 	}
-	return []byte(string(utf16.Decode(units)))
+}
+
+// The widths of UTF-16 and UTF-32.
+const utf16Width, utf32Width = 2, 4
+
+// DetectEncoding recognizes an encoding by its byte order mark, or by the zero bytes of the first character (YAML 1.2.2, section 5.2).
+func DetectEncoding(data []byte) Encoding {
+	for _, e := range []Encoding{
+		{utf32Width, binary.LittleEndian}, {utf32Width, binary.BigEndian},
+		{utf16Width, binary.LittleEndian}, {utf16Width, binary.BigEndian},
+	} {
+		if len(data) < e.width {
+			continue
+		}
+		if first := e.unit(data); first == '\ufeff' || first > 0 && first <= unicode.MaxLatin1 {
+			return e
+		}
+	}
+	return Encoding{}
+}
+
+// String returns the name of the encoding, such as UTF-16.
+func (e Encoding) String() string { return "UTF-" + strconv.Itoa(8*max(1, e.width)) }
+
+// unit returns the first code unit of data.
+func (e Encoding) unit(data []byte) rune {
+	if e.width == utf16Width {
+		return rune(e.order.Uint16(data))
+	}
+	return rune(e.order.Uint32(data))
+}
+
+// Decode converts data to UTF-8, and keeps byte order marks and line ends. Invalid code units become U+FFFD, and an incomplete one at
+// the end is dropped.
+func (e Encoding) Decode(data []byte) []byte {
+	if e.width == 0 {
+		return data
+	}
+	var text []byte
+	for ; len(data) >= e.width; data = data[e.width:] {
+		r := e.unit(data)
+		if e.width == utf16Width && len(data) >= 2*e.width {
+			if pair := utf16.DecodeRune(r, e.unit(data[e.width:])); pair != unicode.ReplacementChar {
+				r, data = pair, data[e.width:]
+			}
+		}
+		text = utf8.AppendRune(text, r)
+	}
+	return text
+}
+
+// Encode is the inverse of Decode.
+func (e Encoding) Encode(text []byte) []byte {
+	var data []byte
+	switch e.width {
+	case utf16Width:
+		for _, unit := range utf16.Encode(bytes.Runes(text)) {
+			data = e.order.AppendUint16(data, unit)
+		}
+	case utf32Width:
+		for _, r := range string(text) {
+			data = e.order.AppendUint32(data, uint32(r))
+		}
+	default:
+		return text
+	}
+	return data
 }
 
 // withoutMarks removes byte order marks: one at the beginning, and one wherever another file was appended.

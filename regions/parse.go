@@ -9,6 +9,11 @@ import "reflect"
 //
 // The same bytes always give the same result.
 func Parse(data []byte, file string) (*Topology, Problems) {
+	t, problems := decodeAndValidate(data, file)
+	return t, hintAtInvisible(problems, data)
+}
+
+func decodeAndValidate(data []byte, file string) (*Topology, Problems) {
 	f := newFindings()
 	node := document(data, file, f)
 	if node == nil || tooManyClusters(node, f) {

@@ -12,6 +12,17 @@ import (
 
 // Problem says why kustomize would not accept the text as this patch, and what to do. Both are empty if it would.
 func (p Patch) Problem(text string) (problem, hint string) {
+	problem, hint = p.check(text)
+	if problem == "" {
+		return "", ""
+	}
+	if found, ok := DiagnoseText([]byte(text), 0); ok {
+		hint = "in the patch, " + found.Hint + "; " + hint
+	}
+	return problem, hint
+}
+
+func (p Patch) check(text string) (problem, hint string) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	for n := 0; ; n++ {
 		var doc yaml.Node

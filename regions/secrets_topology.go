@@ -96,7 +96,7 @@ type patchesIn struct {
 // readPatches reads the patches of a topology, whether it is valid or not: a cluster's record may contain any text.
 func readPatches(text string) (patchesIn, error) {
 	var doc yaml.Node
-	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
+	if err := yaml.Unmarshal(InUTF8([]byte(text)), &doc); err != nil {
 		return patchesIn{}, errors.New("the topology is not YAML") // the reason may quote it
 	}
 	top, err := unaliased(root(&doc))

@@ -2,10 +2,14 @@ package regions
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
+	"io"
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // SyntaxError is a YAML parser's error in words that help the author of the file.
@@ -36,16 +40,43 @@ func ExplainYAML(err error, data []byte) SyntaxError {
 		before, _, _ := bytes.Cut(data, []byte("*"+m[1]))
 		line = 1 + bytes.Count(before, []byte("\n"))
 	}
-	if strings.Contains(message, "UTF-8 octet") { // the library does not say the line
-		line = 1 + bytes.Count(data[:utf8Length(data)], []byte("\n"))
-	}
 	lines := strings.Split(string(data), "\n")
 	line = min(max(1, line), len(lines))
-	// If a no-break space follows the colon, the parser takes the key for text, and then complains about the line below.
-	if line > 1 && strings.HasPrefix(message, "mapping values") && strings.Contains(lines[line-2], ":\u00a0") {
-		line--
+	if e, found := diagnoseSyntax(data, line); found {
+		return e
 	}
-	return SyntaxError{Line: line, Message: withoutAlias(message), Hint: syntaxHint(message, lines[line-1])}
+	return SyntaxError{Line: line, Message: withoutAlias(message), Hint: syntaxHint(lines[line-1])}
+}
+
+// diagnoseSyntax is DiagnoseText for a syntax error. It ignores invisible characters if the parser fails in the same way without them.
+func diagnoseSyntax(data []byte, line int) (SyntaxError, bool) {
+	if e, found := findUnreadable(data); found {
+		return e, true
+	}
+	if e, found := findFence(data, line); found {
+		return e, true
+	}
+	all := findInvisible(data)
+	if len(all) == 0 || fmt.Sprint(CheckYAML(data)) == fmt.Sprint(CheckYAML(withoutInvisible(data))) {
+		return SyntaxError{}, false
+	}
+	if e, found := all.explain(line); found {
+		return e, true
+	}
+	return all.explain(0)
+}
+
+// CheckYAML returns the first syntax error in the documents of a text, for ExplainYAML.
+func CheckYAML(text []byte) error {
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	for {
+		switch err := decoder.Decode(new(yaml.Node)); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		}
+	}
 }
 
 // withoutAlias removes the word after a * from a message: it may be a password that needs quotes.
@@ -54,34 +85,15 @@ func withoutAlias(message string) string {
 		"a text that begins with * needs quotes, or an anchor (&) of this name is missing")
 }
 
-// utf8Length returns how many bytes at the beginning are valid UTF-8.
-func utf8Length(data []byte) int {
-	n := 0
-	for n < len(data) {
-		r, size := utf8.DecodeRune(data[n:])
-		if r == utf8.RuneError && size == 1 {
-			break
-		}
-		n += size
-	}
-	return n
-}
-
-// syntaxHint names invisible or unusual characters that editors and web pages insert.
-func syntaxHint(message, line string) string {
+// syntaxHint returns advice for the line on which the parser failed.
+func syntaxHint(line string) string {
 	indentation := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
 	switch {
-	case strings.Contains(message, "UTF-8 octet"):
-		return "the file is in another encoding: save it as UTF-8"
 	case strings.Contains(indentation, "\t"):
 		return "this line is indented with a tab: YAML allows only spaces there"
-	case strings.Contains(line, "\u00a0"):
-		return "this line has a no-break space (U+00A0): write a plain one"
 	case !strings.HasPrefix(strings.TrimSpace(line), "#") && placeholder.MatchString(line):
 		return "check this line for a quote or a bracket that is not closed; it also contains " +
 			shorten(placeholder.FindString(line)) + fillIn
-	case strings.HasPrefix(line, "```"):
-		return "remove the lines with ```: they belong to the page that the text was copied from"
 	}
 	return "check this line and the lines around it for wrong indentation, a missing colon, or a quote that is not closed"
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/regions"
 )
 
 // File is what people keep of a cluster's DNS: a Corefile, or the manifest of the ConfigMap that holds it, in YAML or JSON, alone, among
@@ -41,7 +43,7 @@ func ReadFile(text, configMap string) (File, error) {
 func readManifest(text, configMap string) (File, error) {
 	documents, err := documentsOf(text)
 	if err != nil {
-		return File{}, fmt.Errorf("this manifest cannot be read: %w; correct it, or give the Corefile alone", err)
+		return File{}, fmt.Errorf("this manifest cannot be read: %w; correct it, or give the Corefile alone", explainYAML(err, text))
 	}
 	var names, others []string
 	var found *yaml.Node
@@ -65,6 +67,15 @@ func readManifest(text, configMap string) (File, error) {
 			strings.TrimSpace("ConfigMap "+configMap), CorefileKey, strings.Join(others, ", "))
 	}
 	return File{Corefile: found.Value, text: text, value: found}, nil
+}
+
+// explainYAML replaces a parser error with its cause, if that is the encoding, a Markdown code fence or an invisible character.
+func explainYAML(err error, text string) error {
+	data := regions.InUTF8([]byte(text))
+	if _, found := regions.DiagnoseText(data, 0); found {
+		return regions.ExplainYAML(err, data)
+	}
+	return err
 }
 
 // With is the text with another Corefile in the same place; no other byte changes.

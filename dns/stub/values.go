@@ -66,7 +66,7 @@ func corefileOf(text string) (corefile string, given bool, err error) {
 func valuesOf(text string) (map[string]any, error) {
 	var values map[string]any
 	if err := yaml.Unmarshal([]byte(text), &values); err != nil { // JSON is YAML
-		return nil, fmt.Errorf("no configuration values in JSON or YAML: %w", err)
+		return nil, fmt.Errorf("no configuration values in JSON or YAML: %w", explainYAML(err, text))
 	}
 	return values, nil
 }

@@ -1,6 +1,10 @@
 package edit
 
-import "strings"
+import (
+	"strings"
+
+	"quorate.dev/quorate/regions"
+)
 
 // Line is one line that differs between two versions of a file.
 type Line struct {
@@ -35,7 +39,7 @@ func Diff(before, after []byte) []Line {
 func replicas(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "replicas:") }
 
 func split(data []byte) []string {
-	lines := strings.Split(strings.ReplaceAll(string(data), "\r\n", "\n"), "\n")
+	lines := strings.Split(strings.ReplaceAll(string(regions.InUTF8(data)), "\r\n", "\n"), "\n")
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
 	}

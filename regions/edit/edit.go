@@ -1,6 +1,7 @@
 package edit
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"strconv"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/regions"
 )
 
 // errUnproven ends an edit of which it could not be shown that it changes the wanted numbers alone.
@@ -32,11 +35,24 @@ type editor struct {
 // Apply makes the changes in the bytes of a topology file. A number behind an alias becomes
 // a number of its own; one inside an anchored block that is used elsewhere too is refused,
 // since it would change there as well. A cluster that says nothing of its
-// replicas gets the key, after its name. Changes to the same number are left out.
+// replicas gets the key, after its name. Changes to the same number are left out. The file keeps its encoding.
 func Apply(data []byte, changes []Change) ([]byte, error) {
+	encoding := regions.DetectEncoding(data)
+	text := encoding.Decode(data)
+	if !bytes.Equal(encoding.Encode(text), data) {
+		return nil, fmt.Errorf("the file is not valid %s: save it as UTF-8", encoding)
+	}
+	edited, err := applyToUTF8(text, changes)
+	if err != nil {
+		return nil, err
+	}
+	return encoding.Encode(edited), nil
+}
+
+func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 	e := &editor{source: newSource(data), aliased: map[*yaml.Node]bool{}, set: map[*yaml.Node]int{}, added: map[*yaml.Node]int{}}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(data, &doc); err != nil || len(doc.Content) != 1 {
+	if err := yaml.Unmarshal(regions.InUTF8(data), &doc); err != nil || len(doc.Content) != 1 {
 		return nil, errors.Join(errUnproven, err)
 	}
 	e.root = doc.Content[0]
@@ -52,7 +68,7 @@ func Apply(data []byte, changes []Change) ([]byte, error) {
 	}
 	out := e.spliced()
 	var after yaml.Node
-	if err := yaml.Unmarshal(out, &after); err != nil || len(after.Content) != 1 || !e.same(e.root, after.Content[0]) {
+	if err := yaml.Unmarshal(regions.InUTF8(out), &after); err != nil || len(after.Content) != 1 || !e.same(e.root, after.Content[0]) {
 		return nil, errUnproven
 	}
 	return out, nil

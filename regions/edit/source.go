@@ -11,7 +11,7 @@ import (
 // source are the bytes of a file, with the starts of its lines as a YAML parser counts them.
 type source struct {
 	data  []byte
-	lines []int // byte offset of each line, the first one behind a byte order mark
+	lines []int // byte offset of each line, behind any byte order mark
 }
 
 // breaks are the line breaks of YAML 1.1 §5.4, which the parser counts; CRLF is one.
@@ -23,7 +23,7 @@ func newSource(data []byte) source {
 	s.lines = append(s.lines, at)
 	for at < len(data) {
 		if size := breakAt(data[at:]); size > 0 {
-			at += size
+			at = len(data) - len(bytes.TrimPrefix(data[at+size:], []byte("\ufeff")))
 			s.lines = append(s.lines, at)
 			continue
 		}

@@ -34,7 +34,7 @@ func Contexts(kubeconfig string) ([]string, error) {
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
 	switch gone := missingFiles(rules.GetLoadingPrecedence()); {
 	case err != nil:
-		return nil, fmt.Errorf("read kubeconfig %s: %w", source, err)
+		return nil, fmt.Errorf("read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
 	case len(raw.Contexts) == 0 && len(gone) > 0:
 		return nil, fmt.Errorf("read the kubeconfig: there is no file %s", strings.Join(gone, " and no "))
 	case len(raw.Contexts) == 0:

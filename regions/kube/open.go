@@ -17,6 +17,8 @@ import (
 	_ "k8s.io/client-go/plugin/pkg/client/auth" // kubeconfigs with an auth-provider, as kubectl takes them
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"quorate.dev/quorate/regions"
 )
 
 // defaultRequestTimeout limits one request if Options names no limit.
@@ -40,6 +42,28 @@ type Options struct {
 	Random io.Reader
 }
 
+// explainKubeconfig adds the likely cause to an error of client-go's loader, if that is the encoding of a file, a Markdown code fence or
+// an invisible character. Kubeconfigs are never converted: quorate accepts the same files as kubectl.
+func explainKubeconfig(err error, files []string) error {
+	for _, file := range files {
+		info, statErr := os.Stat(file)
+		if statErr != nil || !info.Mode().IsRegular() { // a pipe cannot be read twice
+			continue
+		}
+		data, _ := os.ReadFile(file) // the loader has reported an unreadable file
+		if _, loadErr := clientcmd.Load(data); loadErr == nil {
+			continue
+		}
+		if found, ok := regions.DiagnoseText(regions.InUTF8(data), 0); ok {
+			return fmt.Errorf("%w; %s: %w", err, file, found)
+		}
+		if encoding := regions.DetectEncoding(data); encoding != (regions.Encoding{}) {
+			return fmt.Errorf("%w; %s is in %s: save it as UTF-8", err, file, encoding)
+		}
+	}
+	return err
+}
+
 // Open makes a client for every cluster, without connecting: contexts maps the
 // cluster's name to its kubeconfig context. An empty kubeconfig path means the
 // usual rules (KUBECONFIG, else ~/.kube/config). No kubeconfig is ever written.
@@ -53,7 +77,7 @@ func Open(kubeconfig string, contexts map[string]string, opts Options) (map[stri
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
 	raw, err := rules.Load()
 	if err != nil {
-		return nil, fmt.Errorf("read kubeconfig %s: %w", source, err)
+		return nil, fmt.Errorf("read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
 	}
 	if gone := missingFiles(rules.GetLoadingPrecedence()); len(raw.Contexts) == 0 && len(gone) > 0 {
 		return nil, fmt.Errorf("read the kubeconfig: there is no file %s", strings.Join(gone, " and no "))
