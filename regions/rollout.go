@@ -41,7 +41,7 @@ type Window struct {
 	// Days are the days on which it begins: mon, tue, wed, thu, fri, sat, sun; default: every day.
 	Days []string `yaml:"days,omitempty" json:"days,omitempty"`
 	From string   `yaml:"from" json:"from"` // when it begins
-	To   string   `yaml:"to" json:"to"`     // when it ends; a time that is not after from is on the next day
+	To   string   `yaml:"to" json:"to"`     // when it ends (24:00 is midnight); a time that is not after from is on the next day
 	// TimeZone is a name of the IANA database, such as Europe/Berlin; default: UTC.
 	TimeZone string `yaml:"timeZone,omitempty" json:"timeZone,omitempty"`
 }

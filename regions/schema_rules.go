@@ -21,6 +21,7 @@ const (
 	patternVariable = `^[A-Za-z_][A-Za-z0-9_]*$`
 	patternReverse  = `^(((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])\.){1,4}in-addr|([0-9a-f]\.){1,32}ip6)\.arpa$`
 	patternClock    = `^([01]?[0-9]|2[0-3]):[0-5][0-9]$`
+	patternClockEnd = `^(([01]?[0-9]|2[0-3]):[0-5][0-9]|24:00)$`
 	patternHTTPS    = `^[hH][tT][tT][pP][sS]://`
 )
 
@@ -182,7 +183,7 @@ func rolloutRules() map[string]func(*schema) {
 		"spec.rollout.windows[]":          func(s *schema) { s.Required = []string{"from", "to"} },
 		"spec.rollout.windows[].days[]":   enumRule("", weekdays()),
 		"spec.rollout.windows[].from":     pattern(patternClock, "22:00"),
-		"spec.rollout.windows[].to":       pattern(patternClock, "04:00"),
+		"spec.rollout.windows[].to":       pattern(patternClockEnd, "04:00"),
 		"spec.rollout.windows[].timeZone": example("Europe/Berlin"),
 	}
 }

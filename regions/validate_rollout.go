@@ -48,11 +48,14 @@ func (c rolloutCheck) window(at string, w Window) {
 	for i, day := range w.Days {
 		c.oneOf(item(at+".days", i), day, weekdays())
 	}
-	for _, clock := range []struct{ name, value string }{{"from", w.From}, {"to", w.To}} {
-		if _, err := time.Parse(clockForm, clock.value); err != nil {
-			c.errorf(at+"."+clock.name, codeInvalidWindow, "write hours and minutes, such as 22:00", "%q is not a time of day",
-				shorten(clock.value))
-		}
+	if _, err := time.Parse(clockForm, w.From); w.From == endOfDay {
+		c.errorf(at+".from", codeInvalidWindow, "write 00:00, and list the following day in days", "a window cannot start at %s", endOfDay)
+	} else if err != nil {
+		c.errorf(at+".from", codeInvalidWindow, "write hours and minutes, such as 22:00", "%q is not a time of day", shorten(w.From))
+	}
+	if _, err := parseWindowEnd(w.To); err != nil {
+		c.errorf(at+".to", codeInvalidWindow, "write hours and minutes, such as 04:00, or 24:00 for midnight", "%q is not a time of day",
+			shorten(w.To))
 	}
 	const hint = "write a name such as Europe/Berlin, or remove timeZone for UTC"
 	switch _, err := time.LoadLocation(w.TimeZone); {

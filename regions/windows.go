@@ -42,7 +42,7 @@ func (w Window) opens(now time.Time) time.Time {
 		return time.Time{} // Parse refuses it
 	}
 	const week = 7
-	local := now.In(zone)
+	local := noonOf(now.In(zone))
 	for day := -1; day <= week; day++ {
 		from, to := w.on(local.AddDate(0, 0, day))
 		over := !now.Before(to) || !from.Before(to) // the window is in the hour that is skipped when summer time begins
@@ -83,7 +83,7 @@ func (w Window) closes(now time.Time) time.Time {
 	}
 	var last time.Time
 	for day := -1; day <= 0; day++ {
-		if from, to := w.on(now.In(zone).AddDate(0, 0, day)); !now.Before(from) && now.Before(to) &&
+		if from, to := w.on(noonOf(now.In(zone)).AddDate(0, 0, day)); !now.Before(from) && now.Before(to) &&
 			slices.Contains(w.days(), weekdays()[from.Weekday()]) {
 			last = to
 		}
@@ -94,15 +94,40 @@ func (w Window) closes(now time.Time) time.Time {
 // on returns the window that begins on the day of the given time.
 func (w Window) on(day time.Time) (from, to time.Time) {
 	opens, _ := time.Parse(clockForm, w.From) // Parse refuses others
-	closes, _ := time.Parse(clockForm, w.To)
+	closes, _ := parseWindowEnd(w.To)
 	if !closes.After(opens) {
 		closes = closes.AddDate(0, 0, 1)
 	}
 	at := func(clock time.Time) time.Time {
-		return time.Date(day.Year(), day.Month(), day.Day()+clock.YearDay()-1, clock.Hour(), clock.Minute(), 0, 0, day.Location())
+		wall := time.Date(day.Year(), day.Month(), day.Day()+clock.YearDay()-1, clock.Hour(), clock.Minute(), 0, 0, time.UTC)
+		return inLocation(wall, day.Location())
 	}
 	return at(opens), at(closes)
 }
+
+// inLocation returns the instant at which clocks in a location show wall, which is given in UTC. A time that daylight saving time
+// skips moves forward. time.Date may move it backward instead, which turns midnight into the previous day.
+func inLocation(wall time.Time, location *time.Location) time.Time {
+	t := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, location)
+	_, offset := t.Zone()
+	return t.Add(max(0, wall.Sub(t)-time.Duration(offset)*time.Second))
+}
+
+// noonOf returns noon of the same day, from which AddDate cannot land in a skipped hour.
+func noonOf(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), 12, 0, 0, 0, t.Location())
+}
+
+// parseWindowEnd parses the end of a window. 24:00 is the same as 00:00: an end that is not after the start is on the next day.
+func parseWindowEnd(clock string) (time.Time, error) {
+	if clock == endOfDay {
+		clock = "00:00"
+	}
+	return time.Parse(clockForm, clock)
+}
+
+// endOfDay is midnight as the end of a window.
+const endOfDay = "24:00"
 
 func (w Window) days() []string {
 	if len(w.Days) == 0 {
