@@ -33,6 +33,10 @@ func (r *keyReader) parseBIND(file, text string) error {
 			if err = p.end(first.line); err == nil {
 				err = r.include(file, first.line, other.text)
 			}
+		case first.is("nsupdate"): // the output of ddns-confgen ends with a sample command, which is not a statement
+			for !p.done() && p.tokens[0].line == first.line {
+				p.next()
+			}
 		default:
 			err = p.skip(first)
 		}

@@ -21,17 +21,18 @@ const maxIncludes = 16
 
 // ReadKeyFile is the key of that name in a file; an empty name stands for the only one there. The file may be of BIND
 // (key "name" { algorithm …; secret "…"; };), of Knot DNS (the YAML of keymgr -t or knot.conf), or hold lines
-// [algorithm:]name:secret, as nsupdate -y and knsupdate -k take them, also with a blank before the secret. Includes are
-// followed, relative to the file that has them.
+// [algorithm:]name:secret, as nsupdate -y and knsupdate -k take them, also with a blank before the secret. The .key and
+// .private files of dnssec-keygen and the whole output of ddns-confgen are read too. Includes are followed, relative to the file that
+// has them.
 //
 // The warnings are about the key and about who may read the file. Errors name file and line, never a secret.
 func ReadKeyFile(fsys fs.FS, file, name string) (Key, []string, error) {
-	r := keyReader{fsys: fsys}
+	r := keyReader{fsys: fsys, wanted: name}
 	if err := r.read(file); err != nil {
-		return Key{}, nil, err
+		return Key{}, nil, r.explain(err)
 	}
 	key, err := choose(r.keys, file, name)
-	return key, append(r.warnings, key.Warnings()...), err
+	return key, append(r.warnings, key.Warnings()...), r.explain(err)
 }
 
 // ParseKeyValue is a key in a variable's value: [[algorithm:]name:]secret. What the value does not tell is taken from
@@ -81,6 +82,16 @@ type keyReader struct {
 	seen     []string
 	keys     []Key
 	warnings []string
+	wanted   string // the name of the requested key; may be empty
+	suspect  string // the diagnosis of the last file with a wrong encoding, a Markdown code fence or an invisible character
+}
+
+// explain adds the likely cause to an error, if one was found.
+func (r *keyReader) explain(err error) error {
+	if err == nil || r.suspect == "" {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, r.suspect)
 }
 
 func (r *keyReader) read(file string) error {
@@ -95,6 +106,9 @@ func (r *keyReader) read(file string) error {
 	text, err := r.load(file)
 	if err != nil {
 		return err
+	}
+	if found, ok := regions.DiagnoseText([]byte(text), 0); ok {
+		r.suspect = fmt.Sprintf("%s: %v", file, found)
 	}
 	return r.parse(file, text)
 }
@@ -157,8 +171,7 @@ func (r *keyReader) parse(file, text string) error {
 	bare := regexp.MustCompile(`(?m)^\s*(#|;|//).*$`).ReplaceAllString(text, "")
 	switch {
 	case strings.Contains(bare, "Private-key-format:"):
-		return fmt.Errorf("%s:1: this is a key of dnssec-keygen: write it as key \"name\" { algorithm …; secret \"…\"; };, as "+
-			"tsig-keygen does", file)
+		return r.parsePrivate(file, text)
 	case regexp.MustCompile(`(?m)^[A-Za-z][\w-]*:(\s|$)`).MatchString(bare):
 		return r.parseKnot(file, text)
 	case strings.Contains(bare, "{") || regexp.MustCompile(`(?m)^\s*include\s+".*;`).MatchString(bare):
@@ -167,7 +180,7 @@ func (r *keyReader) parse(file, text string) error {
 	return r.parseLines(file, text)
 }
 
-// parseLines takes [algorithm:]name:secret and [algorithm:]name secret, one key a line.
+// parseLines takes [algorithm:]name:secret, [algorithm:]name secret and the KEY records of dnssec-keygen, one key a line.
 func (r *keyReader) parseLines(file, text string) error {
 	number := 0
 	for line := range strings.Lines(text) {
@@ -184,6 +197,10 @@ func (r *keyReader) parseLines(file, text string) error {
 }
 
 func (r *keyReader) parseLine(file string, number int, line string) error {
+	if m := keyRecord.FindStringSubmatch(line); m != nil {
+		secret, _, _ := strings.Cut(m[3], ";") // a comment may follow
+		return r.addNumbered(file, number, m[1], m[2], secret)
+	}
 	name, secret, blank := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
 	parts := strings.Split(name, ":")
 	if blank {

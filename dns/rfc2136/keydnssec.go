@@ -1,0 +1,52 @@
+package rfc2136
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// Before BIND 9.13, `dnssec-keygen -a HMAC-SHA256 -n HOST NAME` wrote a TSIG key as two files, KNAME.+163+ID.key and .private.
+// Each contains the secret.
+var (
+	// keyRecord matches the content of a .key file: name, optional TTL and class, type, flags, protocol, algorithm and key.
+	keyRecord = regexp.MustCompile(`(?i)^(\S+)\s+(?:(?:\d+|IN)\s+){0,2}(?:DNS)?KEY\s+\d+\s+\d+\s+(\d+)\s+(.*)$`)
+	// privateField matches the fields of a .private file that make up a key.
+	privateField = regexp.MustCompile(`(?m)^[ \t]*(Algorithm|Key):[ \t]*(.*)$`)
+	// privateFileName matches the name of a .private file, the only place where it has the key's name.
+	privateFileName = regexp.MustCompile(`^K(.+)\+\d{3}\+\d{5}\.private$`)
+)
+
+// parsePrivate reads a .private file. If the file was renamed, the key gets the name that the caller asked for.
+func (r *keyReader) parsePrivate(file, text string) error {
+	fields := map[string]string{}
+	for _, m := range privateField.FindAllStringSubmatch(text, -1) {
+		if _, twice := fields[m[1]]; twice {
+			return fmt.Errorf("%s:1: a .private file of dnssec-keygen holds one key, but this file has several: use one file per key", file)
+		}
+		fields[m[1]] = strings.TrimSpace(m[2])
+	}
+	name := r.wanted
+	if m := privateFileName.FindStringSubmatch(path.Base(file)); m != nil {
+		name = m[1]
+	}
+	if name == "" {
+		return fmt.Errorf("%s:1: a .private file of dnssec-keygen does not contain the key's name: use the .key file, or restore the "+
+			"file name KNAME.+ALGORITHM+ID.private", file)
+	}
+	number, _, _ := strings.Cut(fields["Algorithm"], " ")
+	return r.addNumbered(file, 1, name, number, fields["Key"])
+}
+
+// addNumbered adds a key whose algorithm is given as one of BIND's numbers (DST_ALG_HMAC* in dst/dst.h).
+func (r *keyReader) addNumbered(file string, line int, name, number, secret string) error {
+	algorithm, isHMAC := map[string]string{
+		"157": "hmac-md5", "161": "hmac-sha1", "162": "hmac-sha224", "163": "hmac-sha256", "164": "hmac-sha384", "165": "hmac-sha512",
+	}[number]
+	if !isHMAC {
+		return fmt.Errorf("%s:%d: this dnssec-keygen file has no HMAC algorithm, so it is a DNSSEC or SIG(0) key, not a TSIG key: "+
+			"create one with tsig-keygen", file, line)
+	}
+	return r.add(file, line, name, algorithm, secret)
+}
