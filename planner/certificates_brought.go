@@ -14,6 +14,9 @@ import (
 // useBrought refuses unfit certificates of others before any replica depends on them, and has the replicas take up new ones.
 // Certificates that cert-manager has yet to issue are checked by the same rules as soon as they exist.
 func useBrought(pic *picture, d *draft) {
+	for _, p := range regions.CheckAlsoTrust(pic.Topology, pic.Now) {
+		d.note(p.Message + "; " + p.Hint + " (" + p.Code + ")")
+	}
 	issued := issuanceOf(pic)
 	if !issued.anew {
 		refuseUnfit(pic, d)
@@ -40,7 +43,12 @@ func refuseUnfit(pic *picture, d *draft) {
 			continue
 		}
 		for _, why := range UnfitCertificates(pic.Topology, pic.slots, s.name, pic.answers, pic.Now) {
-			d.refuse(Refusal{Code: "certificates-unfit", Cluster: s.name, Message: s.name + ": " + why, Hint: renewalHint(pic, s)})
+			hint := renewalHint(pic, s)
+			if strings.Contains(why, certificates.IncompleteChain) {
+				hint = "each certificate file needs the certificate followed by its intermediate CAs, and ca.crt needs the root CA; " +
+					"correct the Secret or its issuer, then re-run"
+			}
+			d.refuse(Refusal{Code: "certificates-unfit", Cluster: s.name, Message: s.name + ": " + why, Hint: hint})
 		}
 	}
 }

@@ -149,6 +149,16 @@ func Codes() []CodeDoc {
 	return append(all, promiseCodes()...)
 }
 
+// CodeDocumentsIgnored is the code of the warning about a component or patch file that kustomize reads only in part.
+const CodeDocumentsIgnored = "documents-ignored"
+
+// Codes of the warnings about tls.alsoTrust.
+const (
+	CodeTrustedNotCA       = "trusted-certificate-not-ca"
+	CodeTrustedExpired     = "trusted-certificate-expired"
+	CodeTrustedNotYetValid = "trusted-certificate-not-yet-valid"
+)
+
 func fileCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeTooLarge, SeverityError, "the file is larger than 1 MiB"},
@@ -186,6 +196,10 @@ func profileCodes() []CodeDoc {
 			"is replaced has lost its data"},
 		{CodeSharedNodes, SeverityWarning, "replicas of a StatefulSet of your own manifests may run on one node, and be lost with it"},
 		{codeTLSRequired, SeverityError, "with a base of your own, a profile that knows its database needs tls.mode to be written"},
+		{CodeDocumentsIgnored, SeverityWarning, "a component or patch file is in UTF-16, so only its first YAML document is read"},
+		{CodeTrustedNotCA, SeverityWarning, "a certificate in tls.alsoTrust is not a CA certificate"},
+		{CodeTrustedExpired, SeverityWarning, "a certificate in tls.alsoTrust has expired"},
+		{CodeTrustedNotYetValid, SeverityWarning, "a certificate in tls.alsoTrust is not valid yet"},
 		{codeInvalidPeer, SeverityError, "an entry of networkPolicy is neither pods of the same cluster nor a range of addresses"},
 	}
 }

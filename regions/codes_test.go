@@ -85,6 +85,10 @@ func TestCodes(t *testing.T) {
 			provoked[tt.code] = true
 		}
 	}
+	for _, code := range []string{CodeTrustedNotCA, CodeTrustedExpired, CodeTrustedNotYetValid} {
+		provoked[code] = true // by TestCheckAlsoTrust
+	}
+	provoked[CodeDocumentsIgnored] = true // by TestUTF16AdditionsKeepTheirObjects of package session
 	seen := map[string]bool{}
 	for _, doc := range Codes() {
 		if seen[doc.Code] || doc.Meaning == "" {

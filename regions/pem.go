@@ -6,6 +6,8 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 )
 
 // ParseCertificates reads the certificates in a PEM file of any encoding. Anything else in the file is an error, so that a key
@@ -37,6 +39,24 @@ func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
 		}
 		out, from = append(out, certificate), read
 	}
+}
+
+// MissingIssuer follows a chain from its first certificate, and returns the name of the first issuer that is neither in the chain nor
+// trusted, quoted for a message. The certificates do not show whether that is an intermediate or a root CA. It returns false if
+// the chain ends at a self-signed certificate or at the name of a trusted CA.
+func MissingIssuer(chain, trusted []*x509.Certificate) (string, bool) {
+	at := 0
+	for range chain { // bounds a cycle
+		current := chain[at]
+		isIssuer := func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, current.RawIssuer) }
+		if isIssuer(current) || slices.ContainsFunc(trusted, isIssuer) {
+			break
+		}
+		if at = slices.IndexFunc(chain, isIssuer); at < 0 {
+			return strconv.Quote(shortened(current.Issuer.String(), mostValue)), true
+		}
+	}
+	return "", false
 }
 
 // skipped reports a block that a reader has skipped: after the given place in the text, more blocks begin or end than it has read.

@@ -183,6 +183,9 @@ func refusedBetween(
 			if why = (Held{used.Trusted, own.Chains}).Problem(want, nil, now); why == "" {
 				why = (Held{own.Trusted, used.Chains}).Problem(want, nil, earlier(now, used.Ends(want.File)))
 			}
+			if strings.HasPrefix(why, IncompleteChain) {
+				why = untrustedIssuer // each chain is complete, but the CA is being replaced
+			}
 			if why != "" {
 				why += yet
 			}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/regions"
 )
 
 // Held is what a cluster has: the authorities that its replicas trust, and the chain of each certificate, as PEM.
@@ -18,6 +20,9 @@ type Held struct {
 // Due says why a certificate has to be issued anew; empty: it does not.
 func (h Held) Due(want Wanted, now time.Time) string {
 	leaf, why := h.check(want, now)
+	if strings.HasPrefix(why, IncompleteChain) {
+		return untrustedIssuer // quorate issues the replacement itself, so there is no chain for the user to complete
+	}
 	if why != "" {
 		return why
 	}
@@ -114,7 +119,7 @@ func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "was issued by an authority that the replicas do not trust"
+		return explainUnknownAuthority(chain, trusted)
 	case ok && invalid.Reason == x509.Expired:
 		return outOfTime(invalid.Cert, chain[0], now)
 	case ok && invalid.Reason == x509.IncompatibleUsage && usage == x509.ExtKeyUsageServerAuth:
@@ -123,6 +128,21 @@ func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time
 		return "may not be used by a client (extended key usage)"
 	}
 	return "is refused: " + err.Error()
+}
+
+// IncompleteChain begins the problem of a certificate whose issuer is neither in its chain nor trusted.
+const IncompleteChain = "has no chain to a trusted CA"
+
+const untrustedIssuer = "was issued by an authority that the replicas do not trust"
+
+// explainUnknownAuthority names the certificate that a chain lacks, if any.
+func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
+	issuer, missing := regions.MissingIssuer(chain, trusted)
+	if !missing {
+		return untrustedIssuer
+	}
+	return IncompleteChain + ": the certificate of issuer " + issuer + " is missing (if it is an intermediate CA, append it to the " +
+		"certificate file; if it is a root CA, add it to the trusted CAs)"
 }
 
 // outOfTime says which certificate of a leaf's chain is not valid now.

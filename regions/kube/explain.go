@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ import (
 	multierror "github.com/hashicorp/go-multierror"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"quorate.dev/quorate/regions"
 )
 
 // explain wraps the error of one attempt in the type that fits it. ctx is the caller's context: if the caller gave up, the
@@ -29,10 +32,24 @@ func (c *connection) explain(ctx context.Context, attempt string, err error) err
 	case statusCode(err) == 0 && givenUp(ctx):
 		return c.gaveUp(ctx, attempt, err)
 	case givesNoAnswer(err):
-		return &Unreachable{Cluster: c.name, Attempt: attempt, Err: err}
+		return &Unreachable{Cluster: c.name, Attempt: attempt, Err: nameMissingIssuer(err)}
 	default:
 		return failed{c.name, attempt, err}
 	}
+}
+
+// nameMissingIssuer adds the missing certificate to the error for an API server whose chain does not lead to a trusted CA.
+func nameMissingIssuer(err error) error {
+	refused, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	if !ok || !errors.As(err, new(x509.UnknownAuthorityError)) {
+		return err
+	}
+	issuer, missing := regions.MissingIssuer(refused.UnverifiedCertificates, nil)
+	if !missing {
+		return err
+	}
+	return fmt.Errorf("%w: the certificate of issuer %s is missing (add it to certificate-authority in the kubeconfig; if it is an "+
+		"intermediate CA, the server can send it instead)", err, issuer)
 }
 
 // explainRead is explain for a read, to which a 500 is no answer: an API server says that when its etcd has no leader. (To
