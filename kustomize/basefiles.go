@@ -1,10 +1,8 @@
 package kustomize
 
 import (
-	"errors"
 	"path"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -90,8 +88,8 @@ func (r *baseReader) checkFile(file, field string, n *yaml.Node, name string) bo
 func (r *baseReader) toUTF8(file string) bool {
 	text := regions.InUTF8(r.tree.files[file])
 	r.tree.files[file] = text
-	if !utf8.Valid(text) {
-		r.syntax(file, errors.New("invalid UTF-8 octet"))
+	if found, invalid := diagnoseYAML(text); invalid {
+		r.notYAML(file, found)
 		return false
 	}
 	return true

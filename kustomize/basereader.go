@@ -43,6 +43,9 @@ type visit struct {
 // report adds a problem, but only once, however often its file is read.
 func (r *baseReader) report(file string, line int, format string, args ...any) {
 	err := fmt.Errorf("spec.base: %s:%d: %w", r.tree.name(file), line, fmt.Errorf(format, args...))
+	if found, ok := regions.DiagnoseText(r.tree.files[file], line); ok && !strings.Contains(err.Error(), found.Hint) {
+		err = fmt.Errorf("%w; %s", err, found.Hint)
+	}
 	if r.problems == nil || !slices.ContainsFunc(r.problems.Errors, func(e error) bool { return e.Error() == err.Error() }) {
 		r.problems = multierror.Append(r.problems, err)
 	}
@@ -50,7 +53,10 @@ func (r *baseReader) report(file string, line int, format string, args ...any) {
 
 // syntax reports an error of the YAML parser, with a hint that depends on the file's text.
 func (r *baseReader) syntax(file string, err error) {
-	found := regions.ExplainYAML(err, r.tree.files[file])
+	r.notYAML(file, regions.ExplainYAML(err, r.tree.files[file]))
+}
+
+func (r *baseReader) notYAML(file string, found regions.SyntaxError) {
 	r.report(file, found.Line, "this is not YAML: %s; %s", found.Message, found.Hint)
 }
 
@@ -93,6 +99,9 @@ func (r *baseReader) readDir(dir string, outer around) {
 			r.readEntry(file, field, entry, inner)
 		}
 	}
+	if field, line := findHelmChart(r.tree.files, dir, root); field != "" {
+		r.report(file, line, "%s is not supported; %s instead", field, helmAdvice)
+	}
 	r.checkFiles(file, root)
 	r.patchDNS(file, root, r.sets[outer.from:])
 }
@@ -109,6 +118,10 @@ func (r *baseReader) kustomization(file string) *yaml.Node {
 	}
 	if len(docs) == 0 || len(docs[0].Content) == 0 || docs[0].Content[0].Kind != yaml.MappingNode {
 		r.report(file, 1, "the kustomization is not a mapping")
+		return nil
+	}
+	if found, invalid := diagnoseKeys(r.tree.files[file], docs[0].Content[0]); invalid {
+		r.report(file, found.Line, "unknown field; %s", found.Hint)
 		return nil
 	}
 	return docs[0].Content[0]
@@ -153,6 +166,8 @@ func (r *baseReader) notAnEntry(file, field string, entry *yaml.Node) {
 		why = "is an absolute path, which kustomize does not take: write it relative to this file"
 	case includes(target, dir):
 		why = "contains this kustomization itself, so it cannot be a part of it: name a directory beside it"
+	case there && isDir && r.tree.isHelmChart(target):
+		why = "is a Helm chart; " + helmAdvice + " instead"
 	case there && isDir:
 		why = "is a directory without a kustomization.yaml: write one there"
 	case there:

@@ -13,8 +13,8 @@ import (
 const maxBesideBytes = 16 << 20
 
 // AddNamed adds the files that the topology's components and patches name to a rendering, since kustomize could not build the
-// overlays without them. beside is the directory of the topology file. Components are copied unchanged to topology/, and
-// patches into the overlays that use them. A problem has the path of the entry that names the file, but not its line.
+// overlays without them. beside is the directory of the topology file. Components are copied to topology/, and patches into
+// the overlays that use them, with their YAML files in UTF-8. A problem has the path of the entry that names the file, but not its line.
 func (r Rendering) AddNamed(t *regions.Topology, beside fs.FS) regions.Problems {
 	reader := besideReader{root: beside, files: map[string][]byte{}, checked: map[string]bool{}}
 	var problems regions.Problems
@@ -59,9 +59,12 @@ func (r *besideReader) add(a regions.Addition) regions.Problem {
 		err = r.component(path.Clean(a.Component))
 	case a.Patch.Path != "":
 		p.Code, p.Path, hint = regions.CodeInvalidPatch, a.Path+".path", "name the file with the patch, relative to the topology file"
-		var text []byte
-		if text, err = r.file(path.Clean(a.Patch.Path)); err == nil {
-			if problem, mend := a.Patch.Problem(string(text)); problem != "" {
+		file := path.Clean(a.Patch.Path)
+		if _, err = r.file(file); err == nil {
+			err = r.toUTF8(file)
+		}
+		if err == nil {
+			if problem, mend := a.Patch.Problem(string(r.files[file])); problem != "" {
 				err, p.Hint = fmt.Errorf("%s: %s", a.Patch.Path, problem), mend
 			}
 		}

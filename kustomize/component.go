@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/regions"
 )
 
 // component reads a component with everything on which it builds. All of it must be beside the topology: something that is
@@ -36,12 +38,21 @@ func (r *besideReader) kustomization(dir string) error {
 		return err
 	}
 	file := kustomizationIn(r.files, dir)
+	if _, isChart := r.files[path.Join(dir, helmChartFile)]; isChart && file == "" {
+		return fmt.Errorf("%s is a Helm chart; %s instead", dir, helmAdvice)
+	}
 	if file == "" {
 		return misnamed(dir + " has no kustomization.yaml")
 	}
 	root, err := r.mapping(file)
 	if err != nil {
 		return err
+	}
+	if err := r.namedToUTF8(dir, root); err != nil {
+		return err
+	}
+	if field, line := findHelmChart(r.files, dir, root); field != "" {
+		return fmt.Errorf("%s:%d: %s is not supported; %s instead", file, line, field, helmAdvice)
 	}
 	if remote := remoteFile(root); remote != nil {
 		return fmt.Errorf("%s:%d: %q is not on this machine, so its content could change without notice: copy it beside the topology", file,
@@ -79,12 +90,18 @@ func (r *besideReader) entry(file string, entry *yaml.Node) error {
 
 // mapping returns the content of a kustomization file.
 func (r *besideReader) mapping(file string) (*yaml.Node, error) {
+	if err := r.toUTF8(file); err != nil {
+		return nil, err
+	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(r.files[file], &doc); err != nil {
-		return nil, fmt.Errorf("%s is not YAML: %s", file, strings.TrimPrefix(err.Error(), "yaml: "))
+		return nil, fmt.Errorf("%s is not YAML: %w", file, regions.ExplainYAML(err, r.files[file]))
 	}
 	if len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("%s is not a mapping of fields", file)
+	}
+	if found, invalid := diagnoseKeys(r.files[file], doc.Content[0]); invalid {
+		return nil, fmt.Errorf("%s has an unknown field: %w", file, found)
 	}
 	return doc.Content[0], nil
 }

@@ -58,6 +58,9 @@ func noKustomization(t *baseTree) error {
 			return fmt.Errorf("spec.base: %s %s", name, why)
 		}
 	}
+	if t.isHelmChart(t.dir) {
+		return errors.New("spec.base is a Helm chart; " + helmAdvice + "; then set spec.base to that directory")
+	}
 	var manifests, below []string
 	for _, file := range slices.Sorted(maps.Keys(t.files)) {
 		name := t.name(file)

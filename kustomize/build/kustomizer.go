@@ -1,6 +1,7 @@
 package build
 
 import (
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -98,6 +99,10 @@ func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 		return nil, err
 	}
 	objects, err := accumulate(target)
+	if err != nil && strings.Contains(err.Error(), "--enable-helm") { // a flag of kustomize that quorate does not have
+		return nil, errors.New("a kustomization uses a Helm chart, but quorate does not run Helm: render the chart with `helm template`, " +
+			"and list the output under resources instead")
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -84,7 +84,8 @@ func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
 		s.name = "quorate-certs-" + read.Topology.Metadata.Name
 	}
 	run := scheduledRun{
-		name: "certs", args: []any{"certs", "renew", "--auto-approve"}, files: map[string]any{"topology.yaml": string(read.Data)},
+		name: "certs", args: []any{"certs", "renew", "--auto-approve"},
+		files: map[string]any{"topology.yaml": string(regions.InUTF8(read.Data))},
 	}
 	return a.printSchedule(run, s, "Apply this in one cluster, and again whenever the topology changes.")
 }

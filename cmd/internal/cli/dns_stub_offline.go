@@ -1,20 +1,18 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-
 	"quorate.dev/quorate/cmd/internal/clusterdns"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/dns/stub"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 // stubOffline prints a file with the entry of one cluster added.
@@ -99,18 +97,16 @@ func (o stubOptions) planFiles(ctx context.Context, wish clusterdns.Wish, cluste
 	return edit, nil
 }
 
-// readStubFile reads the file of a flag as UTF-8. Windows sometimes saves text as UTF-16, which its byte order mark shows.
+// readStubFile reads the file of a flag as UTF-8. Windows sometimes saves text as UTF-16.
 func readStubFile(ctx context.Context, flag, path string) (text string, notes []string, err error) {
 	data, err := session.ReadFile(ctx, path)
 	if err != nil {
 		return "", nil, failure.Advise(failure.Invalid(fmt.Errorf("--%s: %w", flag, err)), "name a file that you can read with --"+flag)
 	}
-	if !bytes.HasPrefix(data, []byte("\xff\xfe")) && !bytes.HasPrefix(data, []byte("\xfe\xff")) {
+	encoding := regions.DetectEncoding(data)
+	if encoding == (regions.Encoding{}) {
 		return string(data), nil, nil
 	}
-	data, err = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(data)
-	if err != nil {
-		return "", nil, failure.Invalid(fmt.Errorf("--%s: %s is not valid UTF-16: %w", flag, path, err))
-	}
-	return string(data), []string{path + " is in UTF-16; the result is in UTF-8, which every tool reads"}, nil
+	text = strings.TrimPrefix(string(encoding.Decode(data)), "\ufeff")
+	return text, []string{fmt.Sprintf("%s is in %s; the result is in UTF-8, which every tool reads", path, encoding)}, nil
 }

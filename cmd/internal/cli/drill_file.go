@@ -29,10 +29,12 @@ func drillNamed(cmd *cobra.Command, argument string) (string, error) {
 		return "", failure.Advise(fmt.Errorf("%q is neither a drill (%s) nor a file that can be read", argument,
 			strings.Join(presetNames(), ", ")), "see `quorate drill run --help`")
 	}
+	data = regions.InUTF8(data)
 	name, err := readDrill(data, cmd.LocalNonPersistentFlags())
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", argument, err)
+		return "", fmt.Errorf("%s: %w", argument, explainRejected(err, data))
 	}
+	warnInvisible(cmd.ErrOrStderr(), argument, data)
 	return name, nil
 }
 

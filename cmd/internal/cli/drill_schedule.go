@@ -87,7 +87,7 @@ func (a drillCmd) schedule(ctx context.Context, name, lose string, drill map[str
 	}
 	run := scheduledRun{
 		name: "drill", args: []any{"drill", "run", "/drill/drill.yaml", "--auto-approve"},
-		files: map[string]any{"topology.yaml": string(read.Data), "drill.yaml": string(drillText)},
+		files: map[string]any{"topology.yaml": string(regions.InUTF8(read.Data)), "drill.yaml": string(drillText)},
 	}
 	return a.printSchedule(run, s, "Apply this in a cluster that stays when "+loss.Title()+" is lost.")
 }

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 )
 
 // planLimit is far more than a plan for a thousand clusters needs.
@@ -24,7 +25,7 @@ func readPlan(file string) (*planner.Saved, error) {
 	if err != nil {
 		return nil, failure.Invalid(err)
 	}
-	saved, err := planner.DecodeSaved(data)
+	saved, err := planner.DecodeSaved(regions.InUTF8(data))
 	if err != nil {
 		return nil, failure.Invalid(fmt.Errorf("%s: %w", file, err))
 	}

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -132,18 +134,26 @@ func (a *app) readSettings(known *pflag.FlagSet) error {
 		return nil
 	}
 	file := viper.New()
-	file.SetConfigFile(path)
 	file.SetConfigType("yaml")
-	if err := file.ReadInConfig(); err != nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("settings file %s: %w", path, err)),
-			"correct that file, or name another one with --config or QUORATE_CONFIG")
+	invalid := func(err error, advice string) error {
+		return failure.Advise(failure.Invalid(fmt.Errorf("settings file %s: %w", path, err)), advice)
+	}
+	const correct = "correct that file, or name another one with --config or QUORATE_CONFIG"
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return invalid(err, correct)
+	}
+	data = regions.InUTF8(data)
+	if err := file.ReadConfig(bytes.NewReader(data)); err != nil {
+		return invalid(explainRejected(err, data), correct)
 	}
 	for _, key := range file.AllKeys() {
 		if known.Lookup(key) == nil || key == alsoRead {
-			return failure.Advise(failure.Invalid(fmt.Errorf("settings file %s: there is no setting %q", path, key)),
+			return invalid(explainRejected(fmt.Errorf("there is no setting %q", key), data),
 				"remove it from the file; `quorate --help` lists the flags that may be set there")
 		}
 	}
+	warnInvisible(a.err, path, data)
 	return a.settings.MergeConfigMap(file.AllSettings())
 }
 

@@ -114,6 +114,9 @@ func (a scaleCmd) editReplicas(ctx context.Context, targets []string) (topologyE
 		return e, nil, session.InvalidTopology{File: e.file, Problems: problems}
 	}
 	if e.changes, err = edit.Resolve(now, targets); err != nil {
+		if len(problems.Errors()) > 0 { // the target may be unknown because its part of the file was not read
+			return e, nil, session.InvalidTopology{File: e.file, Problems: problems}
+		}
 		return e, nil, failure.Invalid(err)
 	}
 	if e.after, err = edit.Apply(e.before, e.changes); err != nil {

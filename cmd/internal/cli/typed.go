@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/regions"
 )
 
 // namedTopology makes a command work on the topology that is its argument, as if -f named it.
@@ -26,7 +27,7 @@ func (a *app) namedTopology(cmd *cobra.Command, args []string) error {
 }
 
 // topologyHead matches a line by which a topology is known even if it has a mistake. A saved plan is JSON, and has no such line.
-var topologyHead = regexp.MustCompile(`(?m)^(kind: *["']?Topology\b|apiVersion: *["']?quorate\.dev/)`)
+var topologyHead = regexp.MustCompile(`(?m)^(kind:[\pZ\p{Cf}]*["']?Topology\b|apiVersion:[\pZ\p{Cf}]*["']?quorate\.dev/)`)
 
 // isTopology tells a topology from a saved plan. A file that cannot be read, or is neither, is no topology.
 func isTopology(file string) bool {
@@ -38,6 +39,7 @@ func isTopology(file string) bool {
 	if err != nil {
 		return false
 	}
+	data = regions.InUTF8(data)
 	var head struct {
 		Kind string `yaml:"kind"`
 	}

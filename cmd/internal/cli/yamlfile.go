@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+
+	"quorate.dev/quorate/regions"
+)
+
+// explainRejected adds the likely cause to the error for a drill or settings file, if that is its encoding, a Markdown code fence or an
+// invisible character. For invalid YAML it returns the same diagnosis as for a topology. text is the result of regions.InUTF8.
+func explainRejected(err error, text []byte) error {
+	if syntax := regions.CheckYAML(text); syntax != nil {
+		return fmt.Errorf("not YAML: %w", regions.ExplainYAML(syntax, text))
+	}
+	if found, ok := regions.DiagnoseText(text, 0); ok {
+		return fmt.Errorf("%s: %w", found.Hint, err)
+	}
+	return err
+}
+
+// warnInvisible reports an invisible character in a value of an accepted file. Such a value is only used later, for example as a path
+// or a region, where the error would show a name that looks correct.
+func warnInvisible(w io.Writer, file string, text []byte) {
+	if found, ok := regions.DiagnoseText(text, 0); ok {
+		fmt.Fprintf(w, "warning: %s: %s\n", regions.InLine(file), found.Hint)
+	}
+}

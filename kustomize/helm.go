@@ -1,0 +1,43 @@
+package kustomize
+
+import (
+	"path"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// helmAdvice is the next step wherever a Helm chart is used in place of manifests.
+const helmAdvice = "quorate does not run Helm: render the chart with `helm template RELEASE CHART --namespace NAMESPACE --values " +
+	"values.yaml > chart.yaml`, and list chart.yaml under resources in a kustomization.yaml"
+
+// helmChartFile marks a directory as a Helm chart.
+const helmChartFile = "Chart.yaml"
+
+// findHelmChart returns the field of a kustomization in dir that makes kustomize run Helm, and its line. The field is empty if there
+// is none. helmGlobals and empty lists do not count, since kustomize ignores them.
+func findHelmChart(files map[string][]byte, dir string, root *yaml.Node) (field string, line int) {
+	for _, field := range []string{"helmCharts", "helmChartInflationGenerator"} {
+		if charts := child(root, field); charts != nil && len(charts.Content) > 0 {
+			return field, charts.Line
+		}
+	}
+	for _, entry := range scalars(root, "generators") {
+		config := []byte(entry.Value)
+		if !isInline(entry.Value) {
+			config = files[path.Join(dir, entry.Value)]
+		}
+		docs, _ := documentsOf(config) // syntax errors are reported where the file is read
+		for _, doc := range docs {
+			if kind := text(rootOf(doc), "kind"); kind == "HelmChartInflationGenerator" {
+				return "generators: " + kind, entry.Line
+			}
+		}
+	}
+	return "", 0
+}
+
+// isHelmChart reports whether a directory is a Helm chart. It need not have been loaded.
+func (t *baseTree) isHelmChart(dir string) bool {
+	_, exists := t.stat(path.Join(dir, helmChartFile))
+	return exists
+}

@@ -1,0 +1,113 @@
+package kustomize
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/regions"
+)
+
+// diagnoseYAML explains why a text is not YAML, if the cause is its encoding, a Markdown code fence, an invisible character or a tab.
+// Other errors are left to kustomize, and so is JSON, which it may read with another parser.
+func diagnoseYAML(text []byte) (regions.SyntaxError, bool) {
+	_, suspect := regions.DiagnoseText(text, 0)
+	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {
+		return regions.SyntaxError{}, false
+	}
+	if err := regions.CheckYAML(text); err != nil {
+		return regions.ExplainYAML(err, text), true
+	}
+	return regions.SyntaxError{}, false
+}
+
+// diagnoseKeys finds an invisible character in a top-level key of a kustomization, which kustomize would reject as an unknown field.
+func diagnoseKeys(text []byte, root *yaml.Node) (regions.SyntaxError, bool) {
+	for i := 0; i < len(root.Content); i += 2 {
+		if _, suspect := regions.DiagnoseText([]byte(root.Content[i].Value), 0); suspect {
+			return regions.DiagnoseText(text, root.Content[i].Line)
+		}
+	}
+	return regions.SyntaxError{}, false
+}
+
+// toUTF8 converts a YAML file beside the topology to the encoding that kustomize needs.
+func (r *besideReader) toUTF8(file string) error {
+	text := regions.InUTF8(r.files[file])
+	if found, invalid := diagnoseYAML(text); invalid {
+		return fmt.Errorf("%s is not YAML: %w", file, found)
+	}
+	if losesDocuments(r.files[file]) {
+		return nil // converting it would change the objects of a running deployment; CheckEncodings warns instead
+	}
+	// kustomize requires strict JSON of a patch that starts with [, but accepts any YAML after a byte order mark.
+	if bytes.HasPrefix(text, []byte("[")) && !bytes.HasPrefix(r.files[file], []byte("[")) {
+		text = append([]byte("\ufeff"), text...)
+	}
+	r.files[file] = text
+	return nil
+}
+
+// losesDocuments reports whether kustomize accepts a file but silently ignores part of it: it does not find the document separators
+// in UTF-16, so it reads only the first document.
+func losesDocuments(data []byte) bool {
+	hasMark := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
+	if !hasMark {
+		return false
+	}
+	docs, _ := documentsOf(data) // the parser reads UTF-16, but not UTF-32
+	return len(docs) > 1 && slices.ContainsFunc(docs[1:], func(doc *yaml.Node) bool { return len(rootOf(doc).Content) > 0 })
+}
+
+// CheckEncodings returns a warning for each file added by AddNamed of which kustomize reads only the first document. The problems have
+// a path but no line.
+func (r Rendering) CheckEncodings() regions.Problems {
+	fields := map[string]string{besideDir: "spec.components"}
+	for _, o := range r.Overlays {
+		fields[path.Join(o.Dir, besideDir)] = "spec.patches"
+	}
+	found := map[string]string{}
+	for name, data := range r.Files {
+		if !losesDocuments(data) {
+			continue
+		}
+		for dir, field := range fields {
+			if file, inside := strings.CutPrefix(name, dir+"/"); inside {
+				found[file] = min(field, cmp.Or(found[file], field)) // deterministic if a file is both
+			}
+		}
+	}
+	var out regions.Problems
+	for _, file := range slices.Sorted(maps.Keys(found)) {
+		out = append(out, regions.Problem{
+			Severity: regions.SeverityWarning, Code: regions.CodeDocumentsIgnored, Path: found[file],
+			Message: regions.InLine(file) + " is in UTF-16, so kustomize ignores all YAML documents after the first",
+			Hint:    "save it as UTF-8, then review the added changes with `quorate plan`",
+		})
+	}
+	return out
+}
+
+// namedToUTF8 converts the manifests and patches that a kustomization in dir names. Data files of generators are left unchanged.
+func (r *besideReader) namedToUTF8(dir string, root *yaml.Node) error {
+	for _, at := range slices.Concat(fileFields(), [][]string{{"resources"}, {"bases"}, {"generators"}, {"transformers"}, {"validators"}}) {
+		for _, entry := range scalars(root, at...) {
+			file := path.Join(dir, entry.Value)
+			if _, isFile := r.files[file]; !isFile || at[0] == "openapi" { // an OpenAPI schema may be binary
+				continue
+			}
+			if err := r.toUTF8(file); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
