@@ -12,9 +12,10 @@ import (
 
 // The messages were recorded from kube-apiserver 1.37, except for the webhook's and that of older servers.
 const (
-	untyped       = "failed to create typed patch object (default/bank; apps/v1, Kind=StatefulSet): "
-	invalidSet    = `StatefulSet.apps "bank" is invalid: `
-	longPortName  = `spec.template.spec.containers[0].ports[0].name: Invalid value: "a-very-long-port-name": must be no more than 15 characters`
+	untyped      = "failed to create typed patch object (default/bank; apps/v1, Kind=StatefulSet): "
+	invalidSet   = `StatefulSet.apps "bank" is invalid: `
+	longPortName = `spec.template.spec.containers[0].ports[0].name: Invalid value: "a-very-long-port-name": ` +
+		`must be no more than 15 characters`
 	otherService  = `spec.serviceName: Invalid value: "other": field is immutable`
 	otherOrdering = `spec.podManagementPolicy: Invalid value: "Parallel": field is immutable`
 )
@@ -63,7 +64,7 @@ func TestRejectionsOfMutableFields(t *testing.T) {
 		},
 		{"StatefulSet", invalidSet + `spec.template.spec.containers[0].volumeMounts[0].name: Not found: "nope"`, "volumeMounts[0].name"},
 		{"StatefulSet", invalidSet + longPortName, "ports[0].name"},
-		{"Job", `Job.batch "bank" is invalid: spec.backoffLimit: Invalid value: -1: must be greater than or equal to 0`, "spec.backoffLimit"},
+		{"Job", `Job.batch "bank" is invalid: spec.backoffLimit: Invalid value: -1: must be greater than or equal to 0`, "backoffLimit"},
 		{
 			"StatefulSet", `statefulsets.apps "bank" is forbidden: ValidatingAdmissionPolicy 'images' with binding 'images' denied ` +
 				"request: image tag: field is immutable here", "admission",

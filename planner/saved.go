@@ -112,7 +112,9 @@ func clusterBasis(s *site) ClusterBasis {
 	return out
 }
 
-func renderedDigests(desired []map[string]any) []RenderedDigest { return comparableDigests(nil, desired) }
+func renderedDigests(desired []map[string]any) []RenderedDigest {
+	return comparableDigests(nil, desired)
+}
 
 // comparableDigests returns the digests of objects, which cover quantities by value. Earlier versions digested them as written; if
 // a saved plan has that digest for an object, it is returned instead.

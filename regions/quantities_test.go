@@ -52,7 +52,8 @@ func TestQuantitiesCompareByValue(t *testing.T) {
 func sizedTopology(size, clusterSize, quota, cpu string) []byte {
 	return fmt.Appendf(nil, `{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: etcd, image: "etcd:v3.6.0", storage: {size: %q, className: a}, dataQuota: %q, resources: {requests: {cpu: %q, memory: 1Gi}},
-  dns: {zone: db.example.com}, regions: [{name: r, clusters: [{name: c, replicas: 3, storage: {size: %q}}]}]}}`, size, quota, cpu, clusterSize)
+  dns: {zone: db.example.com}, regions: [{name: r, clusters: [{name: c, replicas: 3, storage: {size: %q}}]}]}}`,
+		size, quota, cpu, clusterSize)
 }
 
 func TestFractionalSizesInTopology(t *testing.T) {

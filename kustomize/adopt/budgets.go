@@ -55,8 +55,8 @@ func (w *way) noteSourceBudgets(c collected) {
 		setting, blocks := blocksDrains(budget, c.sizes[w.set])
 		if _, already := blocksDrains(budget, number(c.sets[0], 1, "spec", "replicas")); blocks && !already {
 			w.note("%s: after the scale-down to replicas: %d, PodDisruptionBudget %s (%s) will block every node drain. Add this to the "+
-				"cluster's entry in %s: patches: [{target: {kind: PodDisruptionBudget, name: %s}, patch: \"- %s\"}]", c.Name, c.sizes[w.set],
-				nameOf(budget), setting, SpreadFile, nameOf(budget), strings.Join(oneUnavailableOps(), `\n- `))
+				"cluster's entry in %s: patches: [{target: {kind: PodDisruptionBudget, name: %s}, patch: \"- %s\"}]", c.Name,
+				c.sizes[w.set], nameOf(budget), setting, SpreadFile, nameOf(budget), strings.Join(oneUnavailableOps(), `\n- `))
 		}
 	}
 }

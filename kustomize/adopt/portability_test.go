@@ -196,7 +196,8 @@ func TestSuggestedPatchFixesTheSourceBudget(t *testing.T) {
 	assert.Equal(t, a.budget(t, "usw1"), "[2,null]")
 	patch := regexp.MustCompile(`patches: .*`).FindString(a.notesOn("usw1", "PodDisruptionBudget"))
 	const entry = "context: usw1\n"
-	result.Files[adopt.SpreadFile] = []byte(strings.Replace(string(result.Files[adopt.SpreadFile]), entry, entry+"          "+patch+"\n", 1))
+	patched := strings.Replace(string(result.Files[adopt.SpreadFile]), entry, entry+"          "+patch+"\n", 1)
+	result.Files[adopt.SpreadFile] = []byte(patched)
 	assert.Equal(t, built(t, result, adopt.SpreadFile).budget(t, "usw1"), "[null,1]")
 }
 

@@ -91,7 +91,8 @@ func TestRejectedWriteGetsAdviceForItsReason(t *testing.T) {
 			ports.Objects = rejectingObjects{ports.Objects, reason}
 			stopped, ok := errors.AsType[*rollout.Stopped](rollout.Run(c.ctx, ports, c.work, c.plan))
 			assert.Assert(f.t, ok)
-			assert.Check(f.t, strings.Contains(stopped.Error(), reason) && strings.Contains(stopped.Next, next), "%v; %s", stopped, stopped.Next)
+			assert.ErrorContains(f.t, stopped, reason)
+			assert.Check(f.t, strings.Contains(stopped.Next, next), stopped.Next)
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -69,7 +70,11 @@ func (s inspector) NetworkPolicies(ctx context.Context, namespace string) ([]map
 
 // CronJobs returns the CronJobs of a namespace. The error is Unreachable or Forbidden.
 func (s inspector) CronJobs(ctx context.Context, namespace string) ([]map[string]any, error) {
-	return s.listAll(ctx, schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "cronjobs"}, namespace)
+	jobs, err := s.listAll(ctx, schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "cronjobs"}, namespace)
+	if apierrors.IsNotFound(err) { // the API is disabled, so there are none
+		return nil, nil
+	}
+	return jobs, err
 }
 
 // listAll lists one kind in a namespace.

@@ -1,0 +1,14 @@
+package kube
+
+import (
+	"testing"
+
+	"gotest.tools/v3/assert"
+)
+
+func TestClusterWithoutTheCronJobAPI(t *testing.T) {
+	t.Parallel()
+	jobs, err := openAt(t, serve(t, servingConfigMaps()), Options{}).CronJobs(t.Context(), "n")
+	assert.NilError(t, err)
+	assert.Equal(t, len(jobs), 0)
+}
