@@ -97,7 +97,7 @@ linters:
       rules:
         pure:
           list-mode: lax
-          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "!$test"]
+          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/manifest/*.go", "!$test"]
           deny:
             - {pkg: os$, desc: pure packages take an fs.FS}
             - {pkg: os/exec, desc: pure packages start no process}

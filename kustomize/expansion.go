@@ -13,10 +13,10 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// manifest is the template of one file. It is written for text/template, but executed by the code here: text/template calls
+// fileTemplate is the template of one file. It is written for text/template, but executed by the code here: text/template calls
 // methods of values by name, so the linker would have to keep the methods of all types, which made quorate half as large again.
 // Here values are plain data, and only those parts of the language are supported that the profiles use.
-type manifest struct {
+type fileTemplate struct {
 	name  string
 	trees map[string]*parse.Tree // its own by its name, and those that the profiles share
 }
@@ -34,8 +34,8 @@ func functions() map[string]any {
 }
 
 // parseTemplate reads a template of a profile. It may use the templates that the profiles share.
-func parseTemplate(name, source string) (manifest, error) {
-	m := manifest{name: name, trees: map[string]*parse.Tree{}}
+func parseTemplate(name, source string) (fileTemplate, error) {
+	m := fileTemplate{name: name, trees: map[string]*parse.Tree{}}
 	shared, err := fs.Glob(profiles.Shared(), "*.tmpl")
 	if err != nil {
 		return m, fmt.Errorf("list what the profiles share: %w", err)
@@ -52,21 +52,21 @@ func parseTemplate(name, source string) (manifest, error) {
 	return m, m.parse(name, source)
 }
 
-func (m manifest) parse(name, source string) error {
+func (m fileTemplate) parse(name, source string) error {
 	trees, err := parse.Parse(name, source, "", "", functions())
 	maps.Copy(m.trees, trees)
 	return err
 }
 
 // expand writes the file with these values.
-func (m manifest) expand(v any) ([]byte, error) {
+func (m fileTemplate) expand(v any) ([]byte, error) {
 	var out bytes.Buffer
 	err := m.call(&out, m.name, v)
 	return out.Bytes(), err
 }
 
 // call executes the template of this name.
-func (m manifest) call(out *bytes.Buffer, name string, v any) error {
+func (m fileTemplate) call(out *bytes.Buffer, name string, v any) error {
 	tree := m.trees[name]
 	if tree == nil {
 		return fmt.Errorf("there is no template %q", name)
@@ -77,7 +77,7 @@ func (m manifest) call(out *bytes.Buffer, name string, v any) error {
 // errUnsupported is the error for features of text/template that are not supported here.
 var errUnsupported = errors.New("templates of manifests have no such thing")
 
-func (m manifest) walk(out *bytes.Buffer, s scope, list *parse.ListNode) error {
+func (m fileTemplate) walk(out *bytes.Buffer, s scope, list *parse.ListNode) error {
 	if list == nil { // there is no else
 		return nil
 	}
@@ -89,7 +89,7 @@ func (m manifest) walk(out *bytes.Buffer, s scope, list *parse.ListNode) error {
 	return nil
 }
 
-func (m manifest) write(out *bytes.Buffer, s scope, node parse.Node) error {
+func (m fileTemplate) write(out *bytes.Buffer, s scope, node parse.Node) error {
 	switch n := node.(type) {
 	case *parse.TextNode:
 		out.Write(n.Text)
@@ -123,13 +123,13 @@ func (m manifest) write(out *bytes.Buffer, s scope, node parse.Node) error {
 }
 
 // at adds to an error where in the template it happened.
-func (m manifest) at(node parse.Node, err error) error {
+func (m fileTemplate) at(node parse.Node, err error) error {
 	place, text := m.trees[m.name].ErrorContext(node)
 	return fmt.Errorf("%s: %s: %w", place, text, err)
 }
 
 // repeat executes the body once for each element of a list, or of a map in the order of its keys.
-func (m manifest) repeat(out *bytes.Buffer, s scope, n *parse.RangeNode) error {
+func (m fileTemplate) repeat(out *bytes.Buffer, s scope, n *parse.RangeNode) error {
 	over, err := s.pipe(&parse.PipeNode{Cmds: n.Pipe.Cmds})
 	if err != nil {
 		return m.at(n, err)

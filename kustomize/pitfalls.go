@@ -5,10 +5,8 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime"
 
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
 
@@ -42,7 +40,7 @@ func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regio
 					"a replica that is replaced has lost its data", pool.Name, c.Name),
 					"add volumeClaimTemplates to it in spec.base, and mount the volume where the database writes")
 			}
-			if pool.Replicas > 1 && !staysApart(set) {
+			if pool.Replicas > 1 && !manifest.SeparatesNodes(set) {
 				warn(regions.CodeSharedNodes, pool.Name, fmt.Sprintf("replicas of StatefulSet %s (cluster %s) may run on one "+
 					"node, and are lost with it together", pool.Name, c.Name),
 					"add to it, in spec.base, a required podAntiAffinity that selects its pods, with topologyKey "+corev1.LabelHostname)
@@ -62,7 +60,7 @@ func keepsData(set map[string]any) bool {
 	pod, _ := field(set, "spec", "template", "spec").(map[string]any)
 	for _, volume := range listOf(pod, "volumes") {
 		for source := range volume {
-			if source != "name" && !slices.Contains(passing(), source) {
+			if source != "name" && !manifest.IsEphemeral(source) {
 				lasting[volume["name"]] = true
 			}
 		}
@@ -75,40 +73,4 @@ func keepsData(set map[string]any) bool {
 		}
 	}
 	return false
-}
-
-// passing are the volumes that go with their pod, or hold nothing of the database (core/v1 VolumeSource).
-func passing() []string {
-	return []string{"emptyDir", "ephemeral", "csi", "configMap", "secret", "projected", "downwardAPI", "image", "gitRepo"}
-}
-
-// staysApart tells whether two pods of a StatefulSet never share a node: they keep away from one another, are spread evenly over the
-// nodes, or need a port of the node.
-func staysApart(set map[string]any) bool {
-	var template corev1.PodTemplateSpec
-	written, _ := field(set, "spec", "template").(map[string]any)
-	if runtime.DefaultUnstructuredConverter.FromUnstructured(written, &template) != nil {
-		return true // a value of the wrong type, which checkTypes reports
-	}
-	own := func(selector *metav1.LabelSelector) bool {
-		chosen, err := metav1.LabelSelectorAsSelector(selector)
-		return err == nil && chosen.Matches(labels.Set(template.Labels))
-	}
-	if a := template.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
-		for _, term := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-			if term.TopologyKey == corev1.LabelHostname && own(term.LabelSelector) {
-				return true
-			}
-		}
-	}
-	for _, c := range template.Spec.TopologySpreadConstraints {
-		if c.TopologyKey == corev1.LabelHostname && c.WhenUnsatisfiable == corev1.DoNotSchedule && own(c.LabelSelector) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(template.Spec.Containers, func(c corev1.Container) bool {
-		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
-			return p.HostPort != 0 || template.Spec.HostNetwork && p.ContainerPort != 0
-		})
-	})
 }

@@ -19,7 +19,7 @@ func expandTemplates(files map[string][]byte, manifests fs.FS, from, to string, 
 }
 
 // templates are the templates of one directory, in the order of their names.
-type templates []manifest
+type templates []fileTemplate
 
 func readTemplates(manifests fs.FS, from string) (templates, error) {
 	entries, err := fs.ReadDir(manifests, from)
@@ -37,14 +37,14 @@ func readTemplates(manifests fs.FS, from string) (templates, error) {
 	return out, nil
 }
 
-func readTemplate(manifests fs.FS, from string) (manifest, error) {
+func readTemplate(manifests fs.FS, from string) (fileTemplate, error) {
 	source, err := fs.ReadFile(manifests, from)
 	if err != nil {
-		return manifest{}, fmt.Errorf("read the profile's template: %w", err)
+		return fileTemplate{}, fmt.Errorf("read the profile's template: %w", err)
 	}
 	tmpl, err := parseTemplate(path.Base(from), string(source))
 	if err != nil {
-		return manifest{}, fmt.Errorf("parse the profile's template: %w", err)
+		return fileTemplate{}, fmt.Errorf("parse the profile's template: %w", err)
 	}
 	return tmpl, nil
 }

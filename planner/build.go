@@ -29,7 +29,7 @@ type operation func(*picture, *draft)
 // review returns what comes before the steps of every plan: what would change, and what must not be done.
 func review() []operation {
 	staying := forStaying(compareObjects, checkVolumes, noteKeptVolumes, noteReadOnly, noteForced)
-	return append([]operation{listClusters, refuseUnsafe}, staying...)
+	return append([]operation{listClusters, refuseUnsafe, checkManifests}, staying...)
 }
 
 // installation returns the operations that bring up a database that has no data yet, in the order of their steps.
@@ -110,6 +110,7 @@ func write(pic *picture, ops []operation, final ...operation) *Plan {
 	for _, op := range final {
 		op(pic, d)
 	}
+	refuseDestructiveStarts(pic, d)
 	keepDisks(pic, d)
 	refuseWithoutBackup(pic, d)
 	refuseFailedRemovalCheck(pic, d)

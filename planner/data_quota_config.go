@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
@@ -52,7 +51,7 @@ func quotaInContainer(profile kustomize.Profile, container map[string]any) (valu
 	if flags := quotaFlag(profile).FindAllStringSubmatch(fmt.Sprint(container["command"], container["args"]), -1); flags != nil {
 		return flags[len(flags)-1][1], true // the last one counts
 	}
-	name := profile.Running.VariablePrefix + strings.ToUpper(strings.ReplaceAll(strings.TrimLeft(rules.Flag, "-"), "-", "_"))
+	name := profile.Running.VariableFor(rules.Flag)
 	variables, _ := container["env"].([]any)
 	for _, item := range variables {
 		if variable, _ := item.(map[string]any); variable["name"] == name {

@@ -74,6 +74,14 @@ type Input struct {
 	// SkipControllerChecks: the creation of a replacement's pod and PVCs is not checked. A dry run has the user's identity, so a policy
 	// that admits only the StatefulSet controller denies it.
 	SkipControllerChecks bool
+	// SkipDataVolumeChecks: the user allows data directories that are not on a PVC, and updates that move them.
+	SkipDataVolumeChecks bool
+	// AssumeDeployed: the manifests are known to run already, so none of their faults is refused. A simulation sets up its start with it.
+	AssumeDeployed bool
+	// ConfigMaps has, by cluster, the live objects that ConfigMapsToRead names, as far as they could be read.
+	ConfigMaps map[string][]map[string]any
+	// FindingSources says which patch or component causes a fault in the manifests, for messages. Its keys are opaque.
+	FindingSources map[string]string
 	// Prechecks has, by cluster, the results of dry-running the plan's destructive writes (WritesToPrecheck).
 	Prechecks map[string]regions.Precheck
 	// DataVersion is the version of the database's data, such as 26.2, if the database was asked for it (DowngradeAsks).

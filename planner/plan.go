@@ -80,6 +80,14 @@ type Promise struct {
 	// Replication has the database's own rules by which the exposure of the steps is computed: one of each kind, the weakest
 	// first. Without any, survive.voters applies.
 	Replication []regions.Replication `json:"replication,omitempty"`
+	// Guaranteed is set if the scheduling rules of the manifests guarantee less than Failure and WhileUpdating.
+	Guaranteed *Guarantee `json:"guaranteed,omitempty"`
+}
+
+// Guarantee has the failures that are tolerated wherever the scheduler places the replicas.
+type Guarantee struct {
+	Failure       regions.Failure `json:"failure"`
+	WhileUpdating regions.Failure `json:"while_updating"`
 }
 
 // ClusterView is one cluster as the planner saw it.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
 
@@ -37,7 +38,9 @@ func (d *draft) promise(pic *picture) {
 		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Basis: basisDeclared,
 		InForce: pic.initialised || pic.incomplete(), // a replica that nobody could see may have data as well
 	}
-	d.members = regions.Membership{Layout: regions.DeclaredLayout(pic.Topology), Down: map[regions.ReplicaID]bool{}}
+	worst := manifest.WorstLayout(pic.Topology, pic.Desired)
+	p.Guaranteed = weakerGuarantee(pic.Topology, worst)
+	d.members = regions.Membership{Layout: worst, Down: map[regions.ReplicaID]bool{}}
 	if p.InForce {
 		d.members = regions.MembersNow(pic.wide, pic.answers, regions.UnaskedStay)
 		if slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool { return len(s.Pods) > 0 }) {
@@ -53,6 +56,23 @@ func (d *draft) promise(pic *picture) {
 	shown.Layout = withRecordedGoal(pic, shown.Layout)
 	p.AtRest, p.Now = shown.Layout.Exposure(nil), shown.Exposure()
 	d.plan.Promise = p
+}
+
+// GuaranteeOf returns what the scheduling rules of the built manifests guarantee. It is nil if they guarantee the survival goal.
+func GuaranteeOf(t *regions.Topology, desired map[string][]map[string]any) *Guarantee {
+	return weakerGuarantee(t, manifest.WorstLayout(t, desired))
+}
+
+func weakerGuarantee(t *regions.Topology, worst regions.Layout) *Guarantee {
+	var g, declared Guarantee
+	if slices.Equal(worst.Members, regions.DeclaredLayout(t).Members) {
+		return nil
+	}
+	g.Failure, g.WhileUpdating = manifest.Guarantee(t, worst)
+	if declared.Failure, declared.WhileUpdating = manifest.Guarantee(t, regions.DeclaredLayout(t)); g == declared {
+		return nil
+	}
+	return &g
 }
 
 // Where the zones and nodes of a promise come from.

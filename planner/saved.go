@@ -46,6 +46,8 @@ type Basis struct {
 	RestartToGrow bool `json:"restart_to_grow,omitempty"`
 	// GitOpsSuspended: the user confirmed that no GitOps controller reconciles the StatefulSets.
 	GitOpsSuspended bool `json:"gitops_suspended,omitempty"`
+	// SkipDataVolumeChecks: the user allowed data directories to move, or not to be on a PVC.
+	SkipDataVolumeChecks bool `json:"skip_data_volume_checks,omitempty"`
 	// AllowRemoval are the clusters from which the user allowed a removal. Continue ignores it, and uses Input.AllowRemoval.
 	AllowRemoval []string `json:"allow_removal,omitempty"`
 	// Rebuilt has the clusters that somebody said were rebuilt, with the UIDs that were shown.
@@ -91,7 +93,7 @@ func basisOf(in Input) Basis {
 		Topology: plainTopology(in.Topology), Profile: in.Profile.Digest(), Offline: in.Offline,
 		ForceManagers: slices.Clone(in.ForceManagers), Again: in.Again, NewCA: in.NewCA, ExpectNodes: in.ExpectNodes, Rebuilt: in.Shown(),
 		LoseDisk: in.LoseDisk, LeaveClaims: in.LeaveClaims, NewDisks: in.NewDisks, RestartToGrow: in.RestartToGrow,
-		GitOpsSuspended: in.GitOpsSuspended, AllowRemoval: slices.Clone(in.AllowRemoval),
+		GitOpsSuspended: in.GitOpsSuspended, AllowRemoval: slices.Clone(in.AllowRemoval), SkipDataVolumeChecks: in.SkipDataVolumeChecks,
 		DatabaseID: in.databaseID(), Clusters: []ClusterBasis{},
 	}
 	for _, s := range newPicture(in).sites {

@@ -14,6 +14,7 @@ func (b Basis) Overrides() []string {
 	for flag, given := range map[string]bool{
 		"--again": b.Again, "--expect-nodes": b.ExpectNodes, "--leave-claims": b.LeaveClaims, "--new-ca": b.NewCA,
 		"--new-disks": b.NewDisks, "--restart-to-grow": b.RestartToGrow, "--gitops-suspended": b.GitOpsSuspended,
+		"--skip-data-volume-checks": b.SkipDataVolumeChecks,
 	} {
 		if given {
 			out = append(out, flag)

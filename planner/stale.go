@@ -94,6 +94,7 @@ func Continue(s *Saved, in Input) (*Plan, []Moved) {
 		said.ExpectNodes, said.Rebuilt, said.LoseDisk
 	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = said.LeaveClaims, said.NewDisks, said.RestartToGrow,
 		said.GitOpsSuspended
+	in.SkipDataVolumeChecks = said.SkipDataVolumeChecks
 	moved := s.MovedOffline(in)
 	fresh := Build(in)
 	for _, site := range newPicture(in).sites {

@@ -143,6 +143,7 @@ func Codes() []CodeDoc {
 	var all []CodeDoc
 	all = append(all, fileCodes()...)
 	all = append(all, profileCodes()...)
+	all = append(all, manifestCodes()...)
 	all = append(all, settingCodes()...)
 	all = append(all, runCodes()...)
 	all = append(all, layoutCodes()...)

@@ -77,6 +77,9 @@ func TestCodes(t *testing.T) {
 		CodeNoDataVolume:      true, // by TestPitfallsOfOwnManifests of package kustomize, as the next one
 		CodeSharedNodes:       true,
 	}
+	for _, doc := range manifestCodes() {
+		provoked[doc.Code] = true // TestManifestWarnings of package session has a case for each
+	}
 	for _, cases := range [][]invalidCase{
 		fileCases(), habitCases(), profileCases(), nameCases(), dnsAndRolloutCases(), layoutCases(), promiseCases(), nameServerCases(),
 		updateCases(),

@@ -1,54 +1,72 @@
 package regions
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
 
-// The places of fields that people look for in a topology, but that belong in a manifest.
+// Strategic merge patches for fields that users look for in a topology, but that belong in a manifest. %s is the field with its value.
 const (
-	ofPod       = "/spec/template/spec/"
-	ofContainer = "/spec/template/spec/containers/0/"
+	inPodMetadata = "metadata: {%s}"
+	inPodSpec     = "spec: {%s}"
+	inContainer   = "spec: {containers: [{name: " + containerPlaceholder + ", %s}]}"
 )
 
-// manifestFields returns fields of manifests, and the names that charts have for them, with the place of each in a StatefulSet.
-// In a list, /- appends to it.
-func manifestFields() map[string]string {
-	out := map[string]string{
-		"annotations": "/spec/template/metadata/annotations", "podAnnotations": "/spec/template/metadata/annotations",
-		"labels": "/spec/template/metadata/labels/NAME", "podLabels": "/spec/template/metadata/labels/NAME",
-		"containers": ofPod + "containers/-", "sidecars": ofPod + "containers/-", "extraContainers": ofPod + "containers/-",
-		"podSecurityContext": ofPod + "securityContext", "pullSecrets": ofPod + "imagePullSecrets",
-		"env": ofContainer + "env/-", "extraEnv": ofContainer + "env/-",
-		"args": ofContainer + "args/-", "extraArgs": ofContainer + "args/-", "flags": ofContainer + "args/-",
-		"volumeMounts": ofContainer + "volumeMounts/-", "extraVolumeMounts": ofContainer + "volumeMounts/-",
-		"extraVolumes": ofPod + "volumes", "extraInitContainers": ofPod + "initContainers",
+// containerPlaceholder stands for the database container's name until the whole topology is decoded (nameContainerInHints).
+const containerPlaceholder = "DATABASE-CONTAINER"
+
+// podTemplatePatches returns the patch of the pod template for each manifest field, and for the names that Helm charts use for it.
+func podTemplatePatches() map[string]string {
+	out := map[string]string{}
+	add := func(parent, field string, aliases ...string) {
+		for _, name := range append(aliases, field) {
+			out[name] = fmt.Sprintf(parent, field+": …")
+		}
 	}
-	for _, name := range []string{
-		"affinity", "dnsConfig", "dnsPolicy", "hostAliases", "hostNetwork", "imagePullSecrets", "initContainers", "nodeSelector",
-		"priorityClassName", "runtimeClassName", "schedulerName", "securityContext", "serviceAccountName", "terminationGracePeriodSeconds",
-		"tolerations", "topologySpreadConstraints", "volumes",
+	add(inPodMetadata, "annotations", "podAnnotations")
+	add(inPodMetadata, "labels", "podLabels")
+	add(inPodSpec, "containers", "sidecars", "extraContainers")
+	add(inPodSpec, "initContainers", "extraInitContainers")
+	add(inPodSpec, "securityContext", "podSecurityContext")
+	add(inPodSpec, "imagePullSecrets", "pullSecrets")
+	add(inPodSpec, "volumes", "extraVolumes")
+	add(inContainer, "env", "extraEnv")
+	add(inContainer, "volumeMounts", "extraVolumeMounts")
+	for _, field := range []string{
+		"affinity", "dnsConfig", "dnsPolicy", "hostAliases", "hostNetwork", "nodeSelector", "priorityClassName", "runtimeClassName",
+		"schedulerName", "serviceAccountName", "terminationGracePeriodSeconds", "tolerations", "topologySpreadConstraints",
 	} {
-		out[name] = ofPod + name
+		add(inPodSpec, field)
 	}
-	for _, name := range []string{"envFrom", "imagePullPolicy", "lifecycle", "livenessProbe", "readinessProbe", "startupProbe"} {
-		out[name] = ofContainer + name
+	for _, field := range []string{"envFrom", "imagePullPolicy", "lifecycle", "livenessProbe", "readinessProbe", "startupProbe"} {
+		add(inContainer, field)
 	}
 	return out
 }
 
 // unknownFieldHint suggests the most similar field, or, for a field of a manifest, the patch that sets it.
 func unknownFieldHint(key string, fields []string) string {
-	kind, at := "StatefulSet", manifestFields()[key]
-	if key == "service" || key == "serviceType" {
-		kind, at = "Service, name: .*-public", "/spec/type"
-	}
-	if at == "" {
+	const container = "/spec/template/spec/containers/0"
+	target, patch := "kind: StatefulSet", podTemplatePatches()[key]
+	switch {
+	case patch != "":
+		patch = "{kind: StatefulSet, metadata: {name: any}, spec: {template: {" + patch + "}}}"
+	case key == "args" || key == "extraArgs" || key == "flags": // a strategic merge patch would replace the list
+		patch = "- {op: test, path: " + container + "/name, value: " + containerPlaceholder + `}\n- {op: add, path: ` + container +
+			"/args/-, value: …}"
+	case key == "service" || key == "serviceType":
+		target, patch = "kind: Service, name: .*-public", "- {op: add, path: /spec/type, value: …}"
+	default:
 		return suggest(key, fields)
 	}
-	value := "…"
-	if strings.HasSuffix(at, "/annotations") {
-		value = "{NAME: …}"
+	return fmt.Sprintf(`this is a manifest field; set it with a patch under spec or under a cluster: patches: [{target: {%s}, patch: "%s"}]`,
+		target, patch)
+}
+
+func nameContainerInHints(f *findings, t *Topology) {
+	name := cmp.Or(t.Spec.Container, t.database().Container, containerPlaceholder)
+	for i := range f.items {
+		f.items[i].Hint = strings.ReplaceAll(f.items[i].Hint, containerPlaceholder, name)
 	}
-	return fmt.Sprintf(`it belongs to the manifests, which patches change: write under spec, or under a cluster, patches: [{target: {kind: %s}, patch: "- {op: add, path: %s, value: %s}"}]`, kind, at, value)
 }

@@ -26,6 +26,7 @@ func decodeAndValidate(data []byte, file string) (*Topology, Problems) {
 		return nil, f.sorted()
 	}
 	applyDefaults(t, f.written)
+	nameContainerInHints(f, t)
 	checker{findings: f, t: t}.all()
 	return t, f.sorted()
 }

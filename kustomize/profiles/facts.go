@@ -21,6 +21,10 @@ type Facts struct {
 	Model string `yaml:"model"`
 	// DefaultVoters has the number of voters in a group, by the failure that it should survive: node, zone, region.
 	DefaultVoters map[string]int `yaml:"defaultVoters"`
+	// Container is the name of the database's container in the profile's own manifests.
+	Container string `yaml:"container"`
+	// FixedFlags are the flags in those manifests that patches may not change.
+	FixedFlags []string `yaml:"fixedFlags"`
 	// Ports has the database's ports by name.
 	Ports map[string]int `yaml:"ports"`
 	// SeedPort is the port at which the replicas know one another.
@@ -133,6 +137,8 @@ type Running struct {
 	TLS TLSFlags `yaml:"tls" json:"-"`
 	// Spread says how that command has to change for spec.spread.
 	Spread Spread `yaml:"spread" json:"-"`
+	// Checks are the rules for the command line and the volumes of built manifests.
+	Checks Checks `yaml:"checks" json:"-"`
 }
 
 // Spread is how the command of a database that others installed has to change, so that it follows own/spread.yaml.

@@ -93,7 +93,7 @@ func (c *Change) suit(s Start) []string {
 				strings.Join(all, " ")))
 			return nil
 		}
-		added = append(added, corev1.EnvVar{Name: s.variableFor(flag), Value: value})
+		added = append(added, corev1.EnvVar{Name: s.Known.Running.VariableFor(flag), Value: value})
 	}
 	if s.Known.Running.VariablePrefix == "" {
 		return all

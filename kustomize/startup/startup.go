@@ -59,7 +59,7 @@ func (s Start) Setting(flag string) (value string, found bool) {
 	if value, found = s.Command.Value([]string{flag}); found {
 		return value, true
 	}
-	name := s.variableFor(flag)
+	name := s.Known.Running.VariableFor(flag)
 	value, found = s.variables[name]
 	if other, imported := s.imported[name]; imported && (!found || value == "${"+name+"}") {
 		return other, true
@@ -67,13 +67,8 @@ func (s Start) Setting(flag string) (value string, found bool) {
 	return value, found
 }
 
-// variableFor returns the name of the variable that stands for a flag. It is empty if the database has none.
-func (s Start) variableFor(flag string) string {
-	if s.Known.Running.VariablePrefix == "" {
-		return ""
-	}
-	return s.Known.Running.VariablePrefix + strings.ToUpper(strings.ReplaceAll(strings.TrimLeft(flag, "-"), "-", "_"))
-}
+// Calls returns every invocation of the database. A script may have several.
+func (s Start) Calls() []Command { return s.calls }
 
 // Unspread returns the flags that keep a call from following spec.spread: those that it must not have, unless they say what the
 // profile says, and those that it lacks.
@@ -172,6 +167,12 @@ func spelled(facts profiles.Facts, command Command) Command {
 
 func matches(expression, line string) bool {
 	return expression != "" && regexp.MustCompile(expression).MatchString(line)
+}
+
+// Expand replaces references to a container's variables as the kubelet does. A value that only a running pod knows becomes ${NAME}.
+func (p Pods) Expand(container corev1.Container, texts ...string) []string {
+	container.Command, container.Args = nil, texts
+	return p.variablesOf(container).line(container)
 }
 
 // variablesOf returns the variables of a container as far as they are known before its pod runs, and the output of the command hostname.

@@ -32,7 +32,7 @@ func (s Start) Given(name string) string {
 
 // Turned reports whether a flag without a value is on, or its variable.
 func (s Start) Turned(flag string) bool {
-	on, _ := strconv.ParseBool(s.variables[s.variableFor(flag)])
+	on, _ := strconv.ParseBool(s.variables[s.Known.Running.VariableFor(flag)])
 	return on || s.Command.On(flag)
 }
 

@@ -66,6 +66,7 @@ func (f *Fleet) Observe(in planner.Input) planner.Input {
 		for _, name := range f.names() {
 			in.Observed = append(in.Observed, f.clusters[name].observation(in.Desired[name]))
 		}
+		in.ConfigMaps = liveConfigMaps(f)
 		in = f.askMoves(withLeavers(f, in))
 		in.RemovalCheck = checkRemoval(f, in)
 		in.Quorum, in.Offers = f.database.askQuorum(in), f.askStorage(in)
@@ -75,6 +76,19 @@ func (f *Fleet) Observe(in planner.Input) planner.Input {
 		}
 	})
 	return in
+}
+
+// liveConfigMaps returns the ConfigMaps of every cluster that can be reached.
+func liveConfigMaps(f *Fleet) map[string][]map[string]any {
+	out := map[string][]map[string]any{}
+	for name, c := range f.clusters {
+		for ref, object := range c.objects {
+			if ref.Is("ConfigMap") && !c.silent {
+				out[name] = append(out[name], object)
+			}
+		}
+	}
+	return out
 }
 
 // replication is what the database says about its voters; nothing before there is one.

@@ -37,15 +37,16 @@ type clusterDNS struct{ *connection }
 
 // ReadSystemConfigMap reads a ConfigMap of kube-system; Exists is false if there is none.
 func (d clusterDNS) ReadSystemConfigMap(ctx context.Context, name string) (ConfigMap, error) {
-	return d.readConfigMap(ctx, systemNamespace, name)
+	return d.ReadConfigMap(ctx, systemNamespace, name)
 }
 
 // ReadOperatorConfigMap reads the configuration that OpenShift's DNS operator writes for its CoreDNS; Exists is false if there is none.
 func (d clusterDNS) ReadOperatorConfigMap(ctx context.Context) (ConfigMap, error) {
-	return d.readConfigMap(ctx, "openshift-dns", "dns-default")
+	return d.ReadConfigMap(ctx, "openshift-dns", "dns-default")
 }
 
-func (d clusterDNS) readConfigMap(ctx context.Context, namespace, name string) (ConfigMap, error) {
+// ReadConfigMap reads a ConfigMap; Exists is false if there is none.
+func (d clusterDNS) ReadConfigMap(ctx context.Context, namespace, name string) (ConfigMap, error) {
 	out := ConfigMap{Namespace: namespace, Name: name}
 	err := d.read(ctx, "get ConfigMap/"+namespace+"/"+name, func(ctx context.Context) (err error) {
 		out.read, err = d.clientset.CoreV1().ConfigMaps(namespace).Get(ctx, name, metav1.GetOptions{})

@@ -18,7 +18,7 @@ func (m memberLists) readMemberList(ctx context.Context, scope Scope) (*regions.
 	if !scope.MemberList {
 		return nil, nil //nolint:nilnil // not looked at
 	}
-	stored, err := clusterDNS(m).readConfigMap(ctx, scope.Namespace, regions.MemberListName(scope.Deployment))
+	stored, err := clusterDNS(m).ReadConfigMap(ctx, scope.Namespace, regions.MemberListName(scope.Deployment))
 	if err != nil || !stored.Exists {
 		return &regions.MemberList{}, err
 	}

@@ -33,6 +33,7 @@ type layer struct {
 func layers() []layer {
 	core := []string{
 		"regions", "regions/certificates", "dns", "kustomize", "kustomize/answers", "kustomize/profiles", "kustomize/lint", "planner",
+		"internal/*",
 	}
 	running := append(slices.Clone(core), "planner/clock", "planner/journal", "planner/rollout", "planner/fleet", "planner/drill",
 		"planner/access", "planner/preflight")
@@ -49,11 +50,12 @@ func layers() []layer {
 		{"regions/reach", adapter, nil},
 
 		{"kustomize/profiles", pure, nil},
-		{"kustomize", pure, []string{"regions", "regions/certificates", "kustomize/profiles"}},
+		{"internal/manifest", pure, []string{"regions", "kustomize/profiles", "kustomize/startup"}},
+		{"kustomize", pure, []string{"regions", "regions/certificates", "kustomize/profiles", "internal/manifest"}},
 		{"kustomize/answers", pure, []string{"regions", "kustomize"}},
 		{"kustomize/lint", pure, []string{"regions", "kustomize", "kustomize/profiles"}},
 		{"kustomize/startup", pure, []string{"kustomize/profiles"}},
-		{"kustomize/adopt", pure, []string{"regions", "kustomize/profiles", "kustomize/startup"}},
+		{"kustomize/adopt", pure, []string{"regions", "kustomize/profiles", "kustomize/startup", "internal/manifest"}},
 		{"kustomize/build", adapter, []string{"regions", "kustomize"}},
 		{"kustomize/tree", adapter, []string{"regions", "kustomize", "atomicfile"}},
 
@@ -65,7 +67,9 @@ func layers() []layer {
 		{"dns/serve", adapter, []string{"regions", "dns", "atomicfile"}},
 		{"dns/*", adapter, []string{"regions", "dns"}},
 
-		{"planner", pure, []string{"regions", "regions/certificates", "dns", "kustomize", "kustomize/answers", "kustomize/startup"}},
+		{"planner", pure, []string{
+			"regions", "regions/certificates", "dns", "kustomize", "kustomize/answers", "kustomize/startup", "internal/*",
+		}},
 		{"planner/access", pure, []string{"regions"}},
 		{"planner/preflight", pure, []string{"regions", "regions/addresses"}},
 		{"planner/journal", engine, []string{"planner"}},

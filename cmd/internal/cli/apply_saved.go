@@ -40,7 +40,7 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	said := planner.Basis{
 		ForceManagers: given.ForceManagers, Again: given.Again && saved.Again, NewCA: given.NewCA, ExpectNodes: given.ExpectNodes,
 		Rebuilt: given.Rebuilt, LoseDisk: given.LoseDisk, LeaveClaims: given.LeaveClaims, NewDisks: given.NewDisks,
-		RestartToGrow: given.RestartToGrow, GitOpsSuspended: given.GitOpsSuspended,
+		RestartToGrow: given.RestartToGrow, GitOpsSuspended: given.GitOpsSuspended, SkipDataVolumeChecks: given.SkipDataVolumeChecks,
 	}.Overrides()
 	all := saved.Overrides()
 	saved.AllowRemoval = nil // the planner checks that flag, because an approved removal resumes without it

@@ -107,6 +107,7 @@ func rehearseCommand(a *app) *cobra.Command {
 	cmd.Flags().StringArrayVar(&losses, "lose", nil, "lose `LOSS[@STEP]` meanwhile: a region, a zone, a replica, its node, or quorate")
 	cmd.Flags().BoolVar(&o.everyLoss, "every-loss", false, "try every loss at every step, and show the worst of each")
 	cmd.Flags().DurationVar(&o.away, "away", 10*time.Minute, "how long a region, a zone or a node is lost")
+	skipDataVolumeChecksFlag(cmd, a)
 	return cmd
 }
 

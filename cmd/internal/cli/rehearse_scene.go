@@ -76,6 +76,7 @@ func (a rehearseCmd) scene(ctx context.Context, o rehearseOptions, planFile stri
 	}
 	s := scene{wanted: d.Wanted(), restart: o.restart}
 	s.wanted.PromptsForRemoval = true // a rehearsal needs no --allow-removal
+	s.wanted.SkipDataVolumeChecks = a.wishes.SkipDataVolumeChecks
 	switch {
 	case o.replace != "":
 		var named planner.Restart
@@ -145,7 +146,7 @@ func (a rehearseCmd) savedScene(s *scene, d *session.Deployment, file string) er
 		s.before = &before
 	}
 	s.wanted.NewDisks, s.wanted.RestartToGrow = saved.Basis.NewDisks, saved.Basis.RestartToGrow // for the runs after a loss
-	s.wanted.Without = saved.Without
+	s.wanted.Without, s.wanted.SkipDataVolumeChecks = saved.Without, saved.Basis.SkipDataVolumeChecks
 	s.saved, s.file, s.uids = saved.Plan, file, fleet.UIDs(saved)
 	noteNameServer(s.saved, s.wanted.Topology)
 	return nil
@@ -171,6 +172,7 @@ func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.S
 
 // bring installs what has to exist when the rehearsal begins.
 func bring(ctx context.Context, model *fleet.Fleet, in planner.Input, file string) error {
+	in.AssumeDeployed = true
 	in = model.Observe(in)
 	plan := planner.Build(in)
 	// This stands for a deployment that already runs, so the checks that only apply to new installations do not count.

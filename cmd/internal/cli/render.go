@@ -52,6 +52,7 @@ func (a renderCmd) render(ctx context.Context, dir string, force bool) error {
 		}
 		return failure.Advise(failure.Invalid(err), "do what is said of each file above, or name another directory with -o")
 	}
+	view.Problems(a.err, a.narrationStyle(), d.File, d.Problems.Warnings())
 	directories := map[string]string{}
 	for _, overlay := range d.Rendering.Overlays {
 		directories[overlay.Cluster] = filepath.ToSlash(filepath.Join(dir, overlay.Dir))

@@ -44,6 +44,7 @@ func rollbackCommand(a *app) *cobra.Command {
 	leaveClaimsFlag(cmd, a)
 	allowRemovalFlag(cmd, a)
 	rebuiltFlag(cmd, a)
+	skipDataVolumeChecksFlag(cmd, a)
 	return cmd
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
@@ -38,8 +39,9 @@ func validateCommand(a *app) *cobra.Command {
 // validate only checks the file. If it has errors, the command prints the report and exits with 10.
 func (a validateCmd) validate(ctx context.Context) error {
 	read, err := a.session.Declare(ctx)
+	var guaranteed *planner.Guarantee
 	if err == nil {
-		read.Problems, err = a.checkOverlays(read)
+		read.Problems, guaranteed, err = a.checkOverlays(read)
 	}
 	var invalid session.InvalidTopology
 	if err != nil && !errors.As(err, &invalid) {
@@ -51,19 +53,19 @@ func (a validateCmd) validate(ctx context.Context) error {
 		}
 		return reported(err)
 	}
-	view.Validation(a.out, a.style(), read.File, read.Topology, read.Problems)
+	view.Validation(a.out, a.style(), read.File, read.Topology, read.Problems, guaranteed)
 	return reported(err)
 }
 
 // checkOverlays builds the overlays of the topology: a base that is missing or does not fit is an error of the topology too.
-func (a validateCmd) checkOverlays(read session.Declaration) (regions.Problems, error) {
+func (a validateCmd) checkOverlays(read session.Declaration) (regions.Problems, *planner.Guarantee, error) {
 	built, err := a.session.Build(read)
 	var invalid session.InvalidTopology
 	switch {
 	case err == nil:
-		return built.Problems, nil
+		return built.Problems, planner.GuaranteeOf(built.Topology, built.Desired), nil
 	case errors.As(err, &invalid):
-		return slices.Concat(read.Problems, invalid.Problems), err
+		return slices.Concat(read.Problems, invalid.Problems), nil, err
 	}
 	path := "spec.base"
 	if read.Topology.Spec.Base == "" {
@@ -76,7 +78,7 @@ func (a validateCmd) checkOverlays(read session.Declaration) (regions.Problems, 
 			Message: line, Hint: "fix it as the message says, then run `quorate validate` again",
 		})
 	}
-	return problems, session.InvalidTopology{File: read.File, Problems: problems}
+	return problems, nil, session.InvalidTopology{File: read.File, Problems: problems}
 }
 
 // lines returns the messages of an error, one for each if there are several.

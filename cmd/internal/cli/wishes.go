@@ -56,6 +56,13 @@ func planFlags(cmd *cobra.Command, a *app) {
 	leaveClaimsFlag(cmd, a)
 	allowRemovalFlag(cmd, a)
 	gitOpsSuspendedFlag(cmd, a)
+	skipDataVolumeChecksFlag(cmd, a)
+}
+
+// skipDataVolumeChecksFlag adds the flag to every command whose plan may change a pod template.
+func skipDataVolumeChecksFlag(cmd *cobra.Command, a *app) {
+	cmd.Flags().BoolVar(&a.wishes.SkipDataVolumeChecks, "skip-data-volume-checks", false, "allow a data directory to move, or not to be "+
+		"on a PVC; replicas may restart without their data")
 }
 
 // allowRemovalFlag adds the flag to every command whose plan may remove replicas or clusters.

@@ -126,18 +126,26 @@ func (a *additions) note(one regions.Addition, err error) {
 
 // try builds and checks the overlay of a cluster with some of its additions. before are the objects without any; nil: not known yet.
 func (a *additions) try(cluster string, some []regions.Addition, before []map[string]any) ([]map[string]any, error) {
-	t := a.Topology.WithAdditions(cluster, some)
-	rendering, err := a.render(t)
+	overlay, built, err := a.buildWith(cluster, some)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(rendering.Overlays, func(o kustomize.Overlay) bool { return o.Cluster == cluster })
-	objects, err := a.checked(rendering.Overlays[i], build.All(rendering.Files, []string{rendering.Overlays[i].Dir})[0])
+	objects, err := a.checked(overlay, built)
 	if err != nil || before == nil {
 		return objects, err
 	}
-	c, _ := t.ClusterByName(cluster)
-	return objects, kustomize.CheckKept(t, a.Profile, c, before, objects)
+	c, _ := a.Topology.ClusterByName(cluster)
+	return objects, kustomize.CheckKept(a.Topology, a.Profile, c, before, objects)
+}
+
+// buildWith builds the overlay of a cluster with only some of its additions.
+func (d *Deployment) buildWith(cluster string, some []regions.Addition) (kustomize.Overlay, build.Built, error) {
+	rendering, err := d.render(d.Topology.WithAdditions(cluster, some))
+	if err != nil {
+		return kustomize.Overlay{}, build.Built{}, err
+	}
+	overlay := rendering.Overlays[slices.IndexFunc(rendering.Overlays, func(o kustomize.Overlay) bool { return o.Cluster == cluster })]
+	return overlay, build.All(rendering.Files, []string{overlay.Dir})[0], nil
 }
 
 // messages returns the message of an error, or one for each of several that it joins.

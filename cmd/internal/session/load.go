@@ -35,6 +35,10 @@ type Deployment struct {
 	// ReplicasAt says where each cluster's replicas are written, as file:line.
 	ReplicasAt map[string]string
 
+	// findings are the faults of the built objects, and findingSources the entries that cause them (checkManifests).
+	findings       regions.Problems
+	findingSources map[string]string
+
 	read   Declaration
 	render func(*regions.Topology) (kustomize.Rendering, error)
 	// For the clusters that leave: contexts that count instead of those on record, and their governing Services by pool.
@@ -88,7 +92,7 @@ func (s *Session) Build(read Declaration) (*Deployment, error) {
 	if err := d.build(); err != nil {
 		return d, err
 	}
-	d.Problems = slices.Concat(d.Problems, read.located(kustomize.CheckPitfalls(read.Topology, d.Desired)))
+	d.Problems = slices.Concat(d.Problems, read.located(kustomize.CheckPitfalls(read.Topology, d.Desired)), d.findings)
 	return d, nil
 }
 
@@ -183,7 +187,11 @@ func (d *Deployment) build() error {
 	if err := problems.ErrorOrNil(); err != nil {
 		return failure.Advise(failure.Invalid(err), mendOverlays)
 	}
-	return added.check()
+	if err := added.check(); err != nil {
+		return err
+	}
+	d.checkManifests()
+	return nil
 }
 
 // checked returns the objects of an overlay, if they are what the topology asks for in its cluster.
@@ -227,5 +235,7 @@ func (d *Deployment) Names() []string {
 
 // Wanted returns what a plan is made from, as far as that needs no look at any cluster.
 func (d *Deployment) Wanted() planner.Input {
-	return planner.Input{Topology: d.Topology, Profile: d.Profile, Desired: d.Desired, ReplicasAt: d.ReplicasAt}
+	return planner.Input{
+		Topology: d.Topology, Profile: d.Profile, Desired: d.Desired, ReplicasAt: d.ReplicasAt, FindingSources: d.findingSources,
+	}
 }

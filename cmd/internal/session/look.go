@@ -135,6 +135,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	questions{w}.askSpace(ctx, out)
 	questions{w}.askPlacement(ctx, out)
 	questions{w}.askOwnSecrets(ctx, out)
+	readConfigMaps(ctx, w, out)
 	questions{w}.askBackup(ctx, out)
 	AskStorage(ctx, w, out)
 	if w.Given.Prechecks = nil; planner.NeedsPrecheck(w.Input(out)) {

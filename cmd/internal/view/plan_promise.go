@@ -11,9 +11,10 @@ import (
 
 func planPromise(w io.Writer, s Style, p *planner.Plan) {
 	s.heading(w, "Promise")
+	steady, updating := survivalClaims(p.Promise.Failure, p.Promise.WhileUpdating, p.Promise.Guaranteed)
 	rows := [][]string{
-		{"at rest", survive(p.Promise.Failure), s.paint(faint, placed(p.Promise)+p.Promise.AtRest.String())},
-		{"during each step", survive(p.Promise.WhileUpdating), ""},
+		{"at rest", steady, s.paint(faint, placed(p.Promise)+p.Promise.AtRest.String())},
+		{"during each step", updating, ""},
 	}
 	if p.Promise.InForce && p.Promise.Now.Slack != p.Promise.AtRest.Slack {
 		rows = append(rows, []string{
@@ -59,6 +60,23 @@ func placed(p planner.Promise) string {
 		return "as the replicas are placed, if all are up: "
 	}
 	return "by the topology: "
+}
+
+// survivalClaims describes the survival goal in steady state and during an update, but claims no more than the manifests guarantee.
+func survivalClaims(steady, updating regions.Failure, guaranteed *planner.Guarantee) (steadyText, updatingText string) {
+	if guaranteed == nil {
+		return survive(steady), survive(updating)
+	}
+	claim := func(goal, actual regions.Failure) string {
+		switch actual {
+		case goal:
+			return survive(goal)
+		case regions.FailureNone:
+			return "may not survive the loss of a node (scheduling rules too weak for goal " + string(goal) + ")"
+		}
+		return survive(actual) + " (scheduling rules too weak for goal " + string(goal) + ")"
+	}
+	return claim(steady, guaranteed.Failure), claim(updating, guaranteed.WhileUpdating)
 }
 
 func survive(f regions.Failure) string {

@@ -40,6 +40,11 @@ func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal
 		for _, note := range plan.Notes {
 			t.Style.note(t.Out, note)
 		}
+		if p := plan.Promise; p.Guaranteed != nil {
+			steady, updating := survivalClaims(p.Failure, p.WhileUpdating, p.Guaranteed)
+			t.Style.note(t.Out, fmt.Sprintf("the simulation spreads the replicas evenly, but the manifests do not enforce that: in steady "+
+				"state %s %s; during an update it %s", plan.Deployment, steady, updating))
+		}
 	}
 	return r
 }

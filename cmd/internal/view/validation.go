@@ -14,7 +14,18 @@ import (
 const hanging = 4
 
 // Validation prints the problems of a topology for people, each as file:line: severity, and ends with the verdict.
-func Validation(w io.Writer, s Style, file string, t *regions.Topology, problems regions.Problems) {
+// guaranteed is set if the manifests guarantee less than the survival goal.
+func Validation(w io.Writer, s Style, file string, t *regions.Topology, problems regions.Problems, guaranteed *planner.Guarantee) {
+	Problems(w, s, file, problems)
+	if n := len(problems.Errors()); n > 0 {
+		fmt.Fprintf(w, "%s: invalid, %s\n", file, count(n, "error", "errors"))
+		return
+	}
+	s.text(w, fmt.Sprintf("%s: valid; %s", file, promiseLine(t, guaranteed)), hanging)
+}
+
+// Problems prints each problem as file:line: severity, followed by its hint.
+func Problems(w io.Writer, s Style, file string, problems regions.Problems) {
 	for _, p := range problems {
 		place := file
 		if p.Line > 0 {
@@ -29,11 +40,6 @@ func Validation(w io.Writer, s Style, file string, t *regions.Topology, problems
 			s.text(w, strings.Repeat(" ", hanging)+regions.OneLine(p.Hint), hanging)
 		}
 	}
-	if n := len(problems.Errors()); n > 0 {
-		fmt.Fprintf(w, "%s: invalid, %s\n", file, count(n, "error", "errors"))
-		return
-	}
-	s.text(w, fmt.Sprintf("%s: valid; %s", file, promiseLine(t)), hanging)
 }
 
 func severity(s Style, severity regions.Severity) string {
@@ -49,11 +55,11 @@ func severity(s Style, severity regions.Severity) string {
 }
 
 // promiseLine states both promises, even if they were computed.
-func promiseLine(t *regions.Topology) string {
+func promiseLine(t *regions.Topology, guaranteed *planner.Guarantee) string {
 	replicas, clusters := len(t.Replicas()), len(t.OrderedClusters())
+	steady, updating := survivalClaims(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
 	return fmt.Sprintf("%s in %s; at rest %s %s; during each step of a run %s %s",
-		count(replicas, "replica", "replicas"), count(clusters, "cluster", "clusters"),
-		t.Metadata.Name, survive(t.Spec.Survive.Failure), t.Metadata.Name, survive(t.Spec.Survive.WhileUpdating))
+		count(replicas, "replica", "replicas"), count(clusters, "cluster", "clusters"), t.Metadata.Name, steady, t.Metadata.Name, updating)
 }
 
 // ValidationJSON prints the problems as one document.

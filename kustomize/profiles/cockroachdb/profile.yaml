@@ -58,6 +58,19 @@ running:
   advertised: [--advertise-host, --advertise-addr]
   hostname: true # pkg/base/addr_validation.go
   listens: [--port, --listen-addr, --sql-addr, --advertise-port]
+  # cockroachlabs.com, "cockroach start" and "WAL Failover".
+  checks:
+    dataVolume: datadir
+    workingDir: /cockroach # the vendor's manifests set no --store, and mount their volume at /cockroach/cockroach-data
+    directories:
+      - name: store
+        flags: [--store, -s]
+        required: true
+        default: cockroach-data
+        additive: true
+        path: '(?:^|,)path=([^,]+)|^([^,=]+)(?:,|$)'
+        inMemory: '(^|,)type=mem(,|$)'
+      - {name: WAL failover directory, flags: [--wal-failover], variable: COCKROACH_WAL_FAILOVER, additive: true, path: '(?:^|,)(?:prev_)?path=([^,]+)'}
   spread:
     without: [--advertise-host, --advertise-addr, --advertise-sql-addr, --locality-advertise-addr, --join, --locality, --locality-file]
     with: [--advertise-addr=$(QUORATE_HOST), --join=$(QUORATE_JOIN), --locality=$(QUORATE_LOCALITY)]

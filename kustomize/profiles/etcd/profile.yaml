@@ -153,6 +153,22 @@ running:
   # With it, flags and variables are ignored (server/etcdmain/config.go).
   configFile: --config-file
   changesMembers: '\bmember\s+(add|remove|update)\b'
+  checks:
+    dataVolume: datadir
+    directories:
+      # The default is named after the member and relative to a working directory that differs between images.
+      - {name: data directory, flags: [--data-dir], required: true, contains: [member/snap, member/wal]}
+      - {name: WAL directory, flags: [--wal-dir]}
+    # Tried with v3.7.3: restarting one of three members with this flag shut down the other two.
+    destructiveFlags:
+      --force-new-cluster: makes the first member that restarts remove all other members, which then shut down
+    unsafeFlags:
+      --unsafe-no-fsync: disables fsync, so a node failure loses acknowledged writes and can corrupt the member
+    exitsOnFlagAndVariable: true # pkg/flags/flag.go, verifyEnv
+    # server/embed/config.go, AddFlags
+    integerFlags: [--quota-backend-bytes, --max-request-bytes, --max-txn-ops, --heartbeat-interval, --election-timeout, --snapshot-count, --snapshot-catchup-entries, --max-snapshots, --max-wals, --max-learners, --backend-batch-limit, --compaction-batch-limit, --auth-token-ttl, --bootstrap-defrag-threshold-megabytes]
+    durationFlags: [--backend-batch-interval, --grpc-keepalive-min-time, --grpc-keepalive-interval, --grpc-keepalive-timeout, --corrupt-check-time, --compact-hash-check-time, --compaction-sleep-interval, --watch-progress-notify-interval, --warning-apply-duration, --warning-unary-request-duration]
+    topologyFields: {--quota-backend-bytes: spec.dataQuota}
   # own/spread.yaml sets all of it by variables, and etcd exits if a flag is there too (pkg/flags/flag.go, verifyEnv).
   spread:
     without: [--name, --initial-advertise-peer-urls, --advertise-client-urls, --listen-peer-urls, --listen-client-urls, --initial-cluster, --initial-cluster-state, --discovery, --discovery-srv]

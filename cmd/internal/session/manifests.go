@@ -1,0 +1,153 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// sourcedFinding is a fault in the built objects of a cluster, with the topology entry that causes it, such as spec.patches[0].
+type sourcedFinding struct {
+	manifest.Finding
+	source string
+}
+
+// checkManifests checks the built objects of every cluster. A fault that one entry causes in several clusters is reported once.
+func (d *Deployment) checkManifests() {
+	d.findings, d.findingSources = nil, map[string]string{}
+	var reported []sourcedFinding
+	lines := map[string]int{}
+	for _, overlay := range d.Rendering.Overlays {
+		c, _ := d.Topology.ClusterByName(overlay.Cluster)
+		for _, f := range slices.Concat(d.traceFindings(c, reported), d.misdirectedPatches(c, overlay)) {
+			if _, known := lines[f.source]; !known {
+				lines[f.source] = regions.LineOf(d.read.Data, d.File, f.source)
+			}
+			d.findingSources[f.Key(c.Name)] = fmt.Sprintf("%s at %s:%d", f.source, d.File, lines[f.source])
+			repeats := func(r sourcedFinding) bool { return r.source == f.source && d.isRepeat(f.Finding, r.Finding) }
+			if slices.ContainsFunc(reported, repeats) {
+				continue
+			}
+			reported = append(reported, f)
+			if f.Code == regions.CodePlacementWeakened && f.source == basePath {
+				continue // a base need not have the profile's scheduling rules; the survival goal shows the effect
+			}
+			d.findings = append(d.findings, regions.Problem{
+				Severity: regions.SeverityWarning, Code: f.Code, Path: f.source, Line: lines[f.source],
+				Message: "cluster " + c.Name + ": " + f.String(), Hint: f.Hint,
+			})
+		}
+	}
+}
+
+const basePath = "spec.base"
+
+// isRepeat reports whether two findings are one fault. The StatefulSets of different zones come from one manifest.
+func (d *Deployment) isRepeat(a, b manifest.Finding) bool {
+	return a.SameFault(b) && (a.Name == b.Name || d.Topology.SetPerZone())
+}
+
+// traceFindings returns the faults of a cluster, each with its source: it drops the additions from the last to the first, until the
+// fault disappears. known are the findings of other clusters, which save that work if the cluster has no additions of its own.
+func (d *Deployment) traceFindings(c regions.Cluster, known []sourcedFinding) []sourcedFinding {
+	additions := d.Topology.AdditionsOf(c.Name)
+	isShared := func(source string) bool { return !strings.HasPrefix(source, "spec.regions") }
+	onlyShared := !slices.ContainsFunc(additions, func(a regions.Addition) bool { return !isShared(a.Path) })
+	without := map[int][]manifest.Finding{} // by the number of additions that are left
+	var out []sourcedFinding
+	for _, f := range manifest.Check(d.Topology, c, d.Desired[c.Name]) {
+		at := slices.IndexFunc(known, func(k sourcedFinding) bool { return isShared(k.source) && d.isRepeat(f, k.Finding) })
+		if at >= 0 && onlyShared {
+			out = append(out, sourcedFinding{f, known[at].source})
+			continue
+		}
+		source := basePath
+		if d.Topology.Spec.Base == "" {
+			source = "spec.profile"
+		}
+		for n, addition := range slices.Backward(additions) {
+			if _, done := without[n]; !done {
+				_, built, _ := d.buildWith(c.Name, additions[:n]) // a build that fails has no findings
+				without[n] = manifest.Check(d.Topology, c, built.Objects)
+			}
+			if !f.In(without[n]) {
+				source = addition.Path
+				break
+			}
+		}
+		out = append(out, sourcedFinding{f, source})
+	}
+	return out
+}
+
+// misdirectedPatches checks the JSON patches of a cluster's additions and of the user's base.
+func (d *Deployment) misdirectedPatches(c regions.Cluster, overlay kustomize.Overlay) []sourcedFinding {
+	var out []sourcedFinding
+	check := func(source string, file []byte) {
+		for _, f := range manifest.MisdirectedPatches(d.Topology, c, file, d.Desired[c.Name]) {
+			out = append(out, sourcedFinding{f, source})
+		}
+	}
+	checkDir := func(source, dir string) {
+		for _, name := range slices.Sorted(maps.Keys(d.Rendering.Files)) {
+			if strings.HasPrefix(name, dir+"/") {
+				check(source, d.Rendering.Files[name])
+			}
+		}
+	}
+	if d.Topology.Spec.Base != "" {
+		checkDir(basePath, "base")
+	}
+	const copies = "topology" // the directory to which Rendering.AddNamed copies components and patch files
+	for _, a := range d.Topology.AdditionsOf(c.Name) {
+		switch {
+		case a.Component != "":
+			checkDir(a.Path, path.Join(copies, a.Component))
+		case a.Patch.Path != "":
+			check(a.Path, d.Rendering.Files[path.Join(overlay.Dir, copies, a.Patch.Path)])
+		default:
+			check(a.Path, []byte(a.Patch.Patch))
+		}
+	}
+	return out
+}
+
+// readConfigMaps reads the ConfigMaps that configure the database and are not in the overlays. If one may not be read, the plan treats
+// its settings as unknown.
+func readConfigMaps(ctx context.Context, w *Clusters, observed []planner.Observation) {
+	found := map[string][]map[string]any{}
+	var group sync.WaitGroup
+	var mu sync.Mutex
+	for cluster, names := range planner.ConfigMapsToRead(w.Input(observed)) {
+		group.Go(func() {
+			c, scope := w.at(cluster)
+			for _, name := range names {
+				read, err := c.ReadConfigMap(ctx, scope.Namespace, name)
+				if err != nil || !read.Exists {
+					w.Log.DebugContext(ctx, "ConfigMap not read", "cluster", cluster, "name", name, "err", err)
+					continue
+				}
+				data := map[string]any{}
+				for key, value := range read.Data {
+					data[key] = value
+				}
+				mu.Lock()
+				found[cluster] = append(found[cluster], map[string]any{
+					"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": name}, "data": data,
+				})
+				mu.Unlock()
+			}
+		})
+	}
+	group.Wait()
+	w.Given.ConfigMaps = found
+}

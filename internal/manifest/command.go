@@ -1,0 +1,177 @@
+package manifest
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/kustomize/profiles"
+	"quorate.dev/quorate/kustomize/startup"
+)
+
+// commandLine is how a container configures its database.
+type commandLine struct {
+	rules profiles.Running // zero for an unknown database
+	// recognised is false if the container runs a wrapper that is assumed to pass its arguments and environment on.
+	recognised bool
+	// calls are the invocations of the database. A script may have several, under different conditions.
+	calls []startup.Command
+	// env has the variables that the database's process gets.
+	env map[string]string
+	// configFile is the path of a file that replaces all flags and variables. Its settings are in calls if it could be read.
+	configFile string
+	// complete: no setting can come from a source that is not known here, so the database's defaults apply.
+	complete bool
+	script   string // the container's command and arguments, joined
+}
+
+func (w *Workload) readCommand() commandLine {
+	alone := w.pods
+	alone.Spec.Containers = []corev1.Container{w.database}
+	words := slices.Concat(w.database.Command, w.database.Args)
+	line := commandLine{rules: w.profile.Running, script: strings.Join(words, "\n"), env: map[string]string{}}
+	start, recognised := alone.Start()
+	if line.recognised = recognised; recognised {
+		line.rules, line.calls = start.Known.Running, start.Calls()
+	} else {
+		line.calls = []startup.Command{w.pods.Expand(w.database, words...)}
+	}
+	line.complete = recognised && !slices.ContainsFunc(line.calls, hasUnknownArguments)
+	if prefix := line.rules.VariablePrefix; prefix != "" {
+		line.complete = line.complete && !w.missingEnv
+	}
+	line.readEnv(w, start)
+	if file := line.last(line.rules.ConfigFile); file.found {
+		w.readConfigFile(&line, file.value)
+	}
+	return line
+}
+
+// hasUnknownArguments reports whether a word such as $EXTRA_ARGS may expand to more flags.
+func hasUnknownArguments(call startup.Command) bool {
+	for i := 1; i < len(call); i++ {
+		isValue := strings.HasPrefix(call[i-1], "-") && !strings.Contains(call[i-1], "=")
+		if !isValue && strings.HasPrefix(strings.TrimLeft(call[i], `"`), "$") {
+			return true
+		}
+	}
+	return false
+}
+
+var (
+	exportedVariable = regexp.MustCompile(`\bexport +(\w+)=`)
+	unsetVariables   = regexp.MustCompile(`\bunset +([-\w ]+)|(?:\s-u|--unset)[\s=](\w+)`)
+)
+
+// readEnv collects the container's variables, and those that its script exports or unsets.
+func (l *commandLine) readEnv(w *Workload, start startup.Start) {
+	var names, references []string
+	for _, e := range w.database.Env {
+		names, references = append(names, e.Name), append(references, "$("+e.Name+")")
+	}
+	for i, value := range w.pods.Expand(w.database, references...) {
+		l.env[names[i]] = value
+	}
+	for _, match := range exportedVariable.FindAllStringSubmatch(l.script, -1) {
+		if l.recognised {
+			l.env[match[1]] = start.Variable(match[1])
+		}
+	}
+	for _, match := range unsetVariables.FindAllStringSubmatch(l.script, -1) {
+		for _, name := range strings.Fields(match[1] + match[2]) {
+			delete(l.env, name)
+		}
+	}
+}
+
+// readConfigFile replaces flags and variables by the settings of a YAML file whose keys are the names of flags.
+func (w *Workload) readConfigFile(line *commandLine, file string) {
+	name, key := w.configMapFile(file)
+	text, found := mapAt(findObject(w.objects, "ConfigMap", name), "data")[key].(string)
+	var settings map[string]any
+	line.complete = found && yaml.Unmarshal([]byte(text), &settings) == nil
+	var call startup.Command
+	for _, flag := range slices.Sorted(maps.Keys(settings)) {
+		if value := settings[flag]; value != nil && value != "" {
+			call = append(call, fmt.Sprintf("--%s=%v", flag, value))
+		}
+	}
+	line.configFile, line.calls, line.env = file, []startup.Command{call}, nil
+}
+
+// configMapFile returns the ConfigMap and the key behind a file of the database's container. Both are empty for any other file.
+func (w *Workload) configMapFile(file string) (name, key string) {
+	mount, key, found := w.mountOf(w.database, file)
+	source := w.podVolume(mount.Name).ConfigMap
+	if !found || source == nil {
+		return "", ""
+	}
+	if at := slices.IndexFunc(source.Items, func(item corev1.KeyToPath) bool { return path.Clean(item.Path) == key }); at >= 0 {
+		key = source.Items[at].Key
+	}
+	return source.Name, key
+}
+
+// setting is one occurrence of a flag, or of its variable.
+type setting struct {
+	found bool
+	value string
+	// bare: the flag has no "=". value is then the next word, which does not belong to a Boolean flag.
+	bare bool
+	// source is the flag, variable or file key, for messages.
+	source string
+}
+
+// unresolved reports whether only a running pod knows the value.
+func (s setting) unresolved() bool { return strings.Contains(s.value, "$") }
+
+// flagsIn returns the occurrences of a flag in a call. One dash is accepted for two, as in Go programs.
+func (l commandLine) flagsIn(call startup.Command, flag string) []setting {
+	var out []setting
+	for i, word := range call {
+		name, value, joined := strings.Cut(word, "=")
+		if flag == "" || name != flag && "-"+name != flag {
+			continue
+		}
+		if !joined && i+1 < len(call) {
+			value = call[i+1]
+		}
+		source := "flag " + flag
+		if l.configFile != "" {
+			source = strings.TrimLeft(flag, "-") + " in " + l.configFile
+		}
+		out = append(out, setting{found: true, value: value, bare: !joined, source: source})
+	}
+	return out
+}
+
+// settingsIn returns the occurrences of a flag in a call or, without any, its variable.
+func (l commandLine) settingsIn(call startup.Command, flag string) []setting {
+	if flags := l.flagsIn(call, flag); len(flags) > 0 || flag == "" {
+		return flags
+	}
+	return l.variable(l.rules.VariableFor(flag))
+}
+
+func (l commandLine) variable(name string) []setting {
+	if value := l.env[name]; value != "" {
+		return []setting{{found: true, value: value, source: "variable " + name}}
+	}
+	return nil
+}
+
+// last returns the value of a flag in the first call that sets it.
+func (l commandLine) last(flag string) setting {
+	for _, call := range l.calls {
+		if all := l.settingsIn(call, flag); len(all) > 0 {
+			return all[len(all)-1]
+		}
+	}
+	return setting{}
+}

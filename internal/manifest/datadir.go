@@ -1,0 +1,196 @@
+package manifest
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/kustomize/profiles"
+	"quorate.dev/quorate/regions"
+)
+
+// SkipDataChecksFlag overrides the findings of DataNotOnPVC and DataMoves.
+const SkipDataChecksFlag = "--skip-data-volume-checks"
+
+// inMemory stands for the path of a store that is kept in memory.
+const inMemory = "(memory)"
+
+// directories are the paths that one setting of the database names.
+type directories struct {
+	profiles.Directory
+	paths []string // absolute, if resolved
+	// resolved is false if there may be other paths, or one of them is known only to a running pod.
+	resolved bool
+}
+
+// dataDirectories returns an entry for every directory that the topology's profile declares.
+func (w *Workload) dataDirectories() []directories {
+	var out []directories
+	for _, rule := range w.profile.Running.Checks.Directories {
+		d := directories{Directory: rule, paths: w.command.pathsOf(rule), resolved: true}
+		if len(d.paths) == 0 {
+			d.resolved = w.command.complete && !rule.Required
+			if w.command.complete && rule.Default != "" {
+				d.paths, d.resolved = []string{rule.Default}, true
+			}
+		}
+		for i, p := range d.paths {
+			if workingDir := w.workingDir(); p != inMemory && !path.IsAbs(p) && !strings.HasPrefix(p, "$") {
+				p = path.Join(workingDir, p)
+			}
+			d.paths[i] = path.Clean(p)
+			d.resolved = d.resolved && isResolved(p)
+		}
+		out = append(out, d)
+	}
+	return out
+}
+
+func isResolved(dir string) bool {
+	return dir == inMemory || path.IsAbs(dir) && !strings.Contains(dir, "$")
+}
+
+var changesDirectory = regexp.MustCompile(`(^|[\s;&(])cd\s`)
+
+// workingDir returns the directory in which the database starts; empty: not known.
+func (w *Workload) workingDir() string {
+	if changesDirectory.MatchString(w.command.script) {
+		return ""
+	}
+	return cmp.Or(w.database.WorkingDir, w.profile.Running.Checks.WorkingDir)
+}
+
+// pathsOf returns the paths that flags or variables give for a directory, as they are written.
+func (l commandLine) pathsOf(rule profiles.Directory) []string {
+	var paths []string
+	for _, call := range l.calls {
+		var settings []setting
+		for _, flag := range rule.Flags {
+			settings = append(settings, l.settingsIn(call, flag)...)
+		}
+		if len(settings) == 0 {
+			settings = l.variable(rule.Variable)
+		}
+		if !rule.Additive && len(settings) > 1 {
+			settings = settings[len(settings)-1:]
+		}
+		for _, s := range settings {
+			paths = append(paths, pathsInValue(rule, s.value)...)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+func pathsInValue(rule profiles.Directory, value string) []string {
+	switch {
+	case value == "":
+		return nil
+	case rule.InMemory != "" && regexp.MustCompile(rule.InMemory).MatchString(value):
+		return []string{inMemory}
+	case rule.Path == "":
+		return []string{value}
+	}
+	var paths []string
+	for _, match := range regexp.MustCompile(rule.Path).FindAllStringSubmatch(value, -1) {
+		paths = append(paths, strings.Join(match[1:], ""))
+	}
+	return paths
+}
+
+// locations returns the storage behind a directory, and behind each of its subdirectories that another mount could cover.
+func (w *Workload) locations(d directories, dir string) []location {
+	if dir == inMemory {
+		return []location{{volume: "memory"}}
+	}
+	out := []location{w.locate(w.database, dir)}
+	for _, sub := range d.Contains {
+		out = append(out, w.locate(w.database, path.Join(dir, sub)))
+	}
+	return out
+}
+
+// DataNotOnPVC reports the database's directories that are not on a PVC. It has no findings for a profile that names none.
+func (w *Workload) DataNotOnPVC() []Finding {
+	hint := "mount a PVC at that path or above it. A JSON patch that adds volumeMounts replaces the whole list: append to volumeMounts/- " +
+		"instead"
+	var out []Finding
+	for _, d := range w.dataDirectories() {
+		for _, dir := range slices.DeleteFunc(slices.Clone(d.paths), func(dir string) bool { return !isResolved(dir) }) {
+			all := w.locations(d, dir)
+			at := slices.IndexFunc(all, func(l location) bool { return !l.onPVC })
+			switch {
+			case dir == inMemory:
+				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "give it a path on a PVC",
+					"a %s (%s) is in memory, so a restart loses its data", d.Name, d.Flags[0]))
+			case at >= 0:
+				shown := path.Join(dir, slices.Concat([]string{""}, d.Contains)[at])
+				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, hint,
+					"the %s %s of container %s is not on a PVC, but on %s", d.Name, shown, w.database.Name, all[at].volume))
+			}
+		}
+		mountsPVC := slices.ContainsFunc(w.pvcMounts(), func(m pvcMount) bool { return m.container == w.database.Name })
+		if d.Required && !d.resolved && !mountsPVC && w.database.Name != "" {
+			out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name, "mount a PVC where the database writes",
+				"container %s mounts no PVC, so its %s cannot be on one", w.database.Name, d.Name))
+		}
+	}
+	return out
+}
+
+// DataMoves describes how a pod of the running workload would no longer find its data after an update to the next one. If the profile
+// names no directories, or a path cannot be resolved, every PVC mount counts.
+func DataMoves(running, next *Workload) []string {
+	before, after := running.dataDirectories(), next.dataDirectories()
+	compareMounts := len(before) == 0
+	var out []string
+	for i, old := range before {
+		updated := after[i]
+		switch {
+		case old.resolved && updated.resolved:
+			out = append(out, directoryMoves(running, next, old, updated)...)
+		case len(old.paths) > 0 && len(updated.paths) > 0 && slices.ContainsFunc(old.paths, func(dir string) bool {
+			return !slices.Contains(updated.paths, dir)
+		}), running.command.complete && next.command.complete && !old.Additive && len(old.paths) != len(updated.paths):
+			out = append(out, fmt.Sprintf("the %s would change from %s to %s", old.Name, old, updated))
+		case len(old.paths) > 0 || old.Required:
+			compareMounts = true
+		case len(updated.paths) > 0 && !old.Additive && !slices.Equal(old.paths, updated.paths):
+			out = append(out, fmt.Sprintf("the %s would change from %s to %s", old.Name, old, updated))
+		}
+	}
+	if compareMounts && len(out) == 0 {
+		return mountChanges(running, next)
+	}
+	return out
+}
+
+func (d directories) String() string { return cmp.Or(strings.Join(d.paths, ", "), "the default") }
+
+func directoryMoves(running, next *Workload, old, updated directories) []string {
+	if len(old.paths) != len(updated.paths) && !old.Additive || len(old.paths) > 0 && len(updated.paths) == 0 {
+		return []string{fmt.Sprintf("the %s would change from %s to %s", old.Name, old, updated)}
+	}
+	var out []string
+	for _, dir := range old.paths {
+		before := running.locations(old, dir)
+		if slices.ContainsFunc(updated.paths, func(other string) bool {
+			return slices.EqualFunc(before, next.locations(updated, other), location.sameData)
+		}) {
+			continue
+		}
+		successor := dir
+		if !slices.Contains(updated.paths, dir) {
+			successor = updated.paths[0]
+		}
+		after, at := next.locations(updated, successor), 0
+		for at < min(len(before), len(after))-1 && before[at].sameData(after[at]) {
+			at++
+		}
+		out = append(out, fmt.Sprintf("the %s %s is now on %s, and would be on %s", old.Name, dir, before[at], after[at]))
+	}
+	return out
+}

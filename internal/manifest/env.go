@@ -1,0 +1,118 @@
+package manifest
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/regions"
+)
+
+// resolveEnv returns the container with envFrom and configMapKeyRef replaced by plain variables. Variables from a Secret keep a valueFrom,
+// so their values never reach a message. missing reports that an object in envFrom is not known.
+func (w *Workload) resolveEnv(c corev1.Container) (resolved corev1.Container, missing bool) {
+	literal := func(name string, value any) corev1.EnvVar {
+		return corev1.EnvVar{Name: name, Value: strings.ReplaceAll(fmt.Sprint(value), "$(", "$$(")}
+	}
+	var env []corev1.EnvVar
+	for _, from := range c.EnvFrom {
+		var source map[string]any
+		switch {
+		case from.ConfigMapRef != nil:
+			source = findObject(w.objects, "ConfigMap", from.ConfigMapRef.Name)
+		case from.SecretRef != nil:
+			source = findObject(w.objects, "Secret", from.SecretRef.Name)
+		}
+		missing = missing || source == nil
+		data := mapAt(source, "data")
+		for _, key := range slices.Concat(slices.Sorted(maps.Keys(data)), slices.Sorted(maps.Keys(mapAt(source, "stringData")))) {
+			if from.ConfigMapRef != nil {
+				env = append(env, literal(from.Prefix+key, data[key]))
+			} else {
+				env = append(env, corev1.EnvVar{Name: from.Prefix + key, ValueFrom: &corev1.EnvVarSource{}})
+			}
+		}
+	}
+	for _, e := range c.Env {
+		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
+			ref := e.ValueFrom.ConfigMapKeyRef
+			if value, found := mapAt(findObject(w.objects, "ConfigMap", ref.Name), "data")[ref.Key]; found {
+				e = literal(e.Name, value)
+			}
+		}
+		env = append(env, e)
+	}
+	c.Env, c.EnvFrom = env, nil
+	return c, missing
+}
+
+// MissingConfigMaps returns the names of the ConfigMaps that configure the database and are not among the workload's objects.
+func (w *Workload) MissingConfigMaps() []string {
+	container, _ := w.findDatabase()
+	var names []string
+	for _, from := range container.EnvFrom {
+		if from.ConfigMapRef != nil {
+			names = append(names, from.ConfigMapRef.Name)
+		}
+	}
+	for _, e := range container.Env {
+		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
+			names = append(names, e.ValueFrom.ConfigMapKeyRef.Name)
+		}
+	}
+	if name, _ := w.configMapFile(w.command.configFile); name != "" {
+		names = append(names, name)
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return w.command.rules.Start == "" || name == regions.MemberListName(w.topology.Metadata.Name) ||
+			findObject(w.objects, "ConfigMap", name) != nil
+	})
+}
+
+var (
+	// variableReference matches $(NAME), and $$, which escapes it.
+	variableReference = regexp.MustCompile(`\$\$|\$\(([-._A-Za-z][-._A-Za-z0-9]*)\)`)
+	// variableName excludes the names of commands, as in $(hostname), which a shell may run later.
+	variableName = regexp.MustCompile(`^[A-Z_][A-Z0-9_]*$`)
+	// serviceLink matches the variables that the kubelet adds for Services.
+	serviceLink = regexp.MustCompile(`_(SERVICE_HOST|PORT)(_|$)`)
+)
+
+// undefinedVariables reports references that the kubelet leaves unexpanded: it expands env in order, and then command and args.
+func (w *Workload) undefinedVariables() []Finding {
+	var out []Finding
+	for _, original := range w.allContainers() {
+		c, missing := w.resolveEnv(original)
+		check := func(place, text string, defined int) {
+			for _, match := range variableReference.FindAllStringSubmatch(text, -1) {
+				name := match[1]
+				at := slices.IndexFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == name })
+				var reason, hint string
+				switch {
+				case at >= defined:
+					reason = "is defined later in env"
+					hint = "move it after " + name + ". A strategic merge patch inserts new variables first, so append it with a JSON " +
+						"patch on env/- instead"
+				case at < 0 && !missing && variableName.MatchString(name) && !serviceLink.MatchString(name):
+					reason, hint = "is not defined", "define "+name+" in the container's env, or correct the name"
+				default:
+					continue
+				}
+				f := w.finding(regions.CodeUndefinedVariable, c.Name+"/"+place+"/"+name, hint,
+					"%s of container %s uses $(%s), which %s, so Kubernetes does not expand it", place, c.Name, name, reason)
+				if !f.In(out) {
+					out = append(out, f)
+				}
+			}
+		}
+		for i, e := range c.Env {
+			check("variable "+e.Name, e.Value, i)
+		}
+		check("the command line", strings.Join(slices.Concat(c.Command, c.Args), " "), len(c.Env))
+	}
+	return out
+}

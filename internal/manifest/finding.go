@@ -1,0 +1,75 @@
+// Package manifest checks built manifests against the topology and the database's profile. It reads the result of the kustomize build,
+// so it does not matter whether a patch, a component or the base caused a fault.
+//
+// Check is the entry point. It has no access to a cluster: `quorate validate` reports every Finding as a warning, and the planner runs
+// the same checks on the live objects to refuse only the faults that a plan introduces.
+package manifest
+
+import (
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/regions"
+)
+
+// Finding is one fault in the manifests of a cluster.
+type Finding struct {
+	Code string // a problem code of package regions
+	// Kind and Name identify the object.
+	Kind, Name string
+	// Subject distinguishes the findings of one code in one object, such as a flag or a field path.
+	Subject       string
+	Message, Hint string
+}
+
+// SameFault reports whether two findings describe the same fault, possibly in objects with different names.
+func (f Finding) SameFault(other Finding) bool {
+	return f.Code == other.Code && f.Kind == other.Kind && f.Subject == other.Subject
+}
+
+// In reports whether findings has this fault in the same object.
+func (f Finding) In(findings []Finding) bool {
+	return slices.ContainsFunc(findings, func(other Finding) bool { return f.SameFault(other) && f.Name == other.Name })
+}
+
+// Key identifies the finding among those of all clusters.
+func (f Finding) Key(cluster string) string {
+	return fmt.Sprintf("%s/%s/%s/%s/%s", cluster, f.Kind, f.Name, f.Code, f.Subject)
+}
+
+// String returns the object and the message.
+func (f Finding) String() string { return f.Kind + " " + regions.InLine(f.Name) + ": " + f.Message }
+
+// Check returns the faults in the built objects of a cluster.
+func Check(t *regions.Topology, c regions.Cluster, objects []map[string]any) []Finding {
+	var out []Finding
+	for _, object := range objects {
+		if regions.IsKind(object, "StatefulSet") {
+			out = append(out, NewWorkload(t, c, object, objects).Findings()...)
+		}
+		out = append(out, CheckSchema(object)...)
+	}
+	return out
+}
+
+func objectName(object map[string]any) string {
+	name, _ := mapAt(object, "metadata")["name"].(string)
+	return name
+}
+
+// mapAt returns the mapping at a path, or nil.
+func mapAt(object map[string]any, path ...string) map[string]any {
+	for _, key := range path {
+		object, _ = object[key].(map[string]any)
+	}
+	return object
+}
+
+func findObject(objects []map[string]any, kind, name string) map[string]any {
+	for _, object := range objects {
+		if regions.IsKind(object, kind) && objectName(object) == name {
+			return object
+		}
+	}
+	return nil
+}

@@ -1,0 +1,179 @@
+package manifest
+
+import (
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"quorate.dev/quorate/regions"
+)
+
+// scheduling is a pod template, read for the rules that the scheduler must obey.
+type scheduling struct{ corev1.PodTemplateSpec }
+
+func schedulingOf(set map[string]any) scheduling {
+	var s scheduling
+	template := mapAt(set, "spec", "template")
+	// Only the fields that matter are converted, since plans do this often. A value of the wrong type fails the build.
+	spec := map[string]any{}
+	for _, key := range []string{"affinity", "topologySpreadConstraints", "nodeSelector"} {
+		spec[key] = mapAt(template, "spec")[key]
+	}
+	reduced := map[string]any{"metadata": template["metadata"], "spec": spec}
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(reduced, &s.PodTemplateSpec)
+	return s
+}
+
+func (s scheduling) selectsOwnPods(selector *metav1.LabelSelector) bool {
+	parsed, err := metav1.LabelSelectorAsSelector(selector)
+	return err == nil && parsed.Matches(labels.Set(s.Labels))
+}
+
+// repels reports whether required anti-affinity allows at most one pod for each value of a node label.
+func (s scheduling) repels(key string) bool {
+	a := s.Spec.Affinity
+	return a != nil && a.PodAntiAffinity != nil && slices.ContainsFunc(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
+		func(term corev1.PodAffinityTerm) bool {
+			return term.TopologyKey == key && s.selectsOwnPods(term.LabelSelector)
+		})
+}
+
+// spreads reports whether the pods are spread evenly over the values of a node label. With bestEffort, ScheduleAnyway counts too.
+func (s scheduling) spreads(key string, bestEffort bool) bool {
+	return s.repels(key) || slices.ContainsFunc(s.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
+		enforced := bestEffort || c.WhenUnsatisfiable == corev1.DoNotSchedule
+		return c.TopologyKey == key && c.MaxSkew == 1 && enforced && s.selectsOwnPods(c.LabelSelector)
+	})
+}
+
+// SeparatesNodes reports whether a StatefulSet keeps its pods on different nodes: by anti-affinity, a spread constraint or a host port.
+func SeparatesNodes(set map[string]any) bool {
+	if s := schedulingOf(set); s.spreads(corev1.LabelHostname, false) || s.repels(corev1.LabelTopologyZone) {
+		return true
+	}
+	var pod corev1.PodSpec
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(mapAt(set, "spec", "template", "spec"), &pod) // as in schedulingOf
+	return slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool {
+		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
+			return p.HostPort != 0 || pod.HostNetwork && p.ContainerPort != 0
+		})
+	})
+}
+
+// allowsZone reports whether nodeSelector and required node affinity admit nodes of an availability zone.
+func (s scheduling) allowsZone(zone string) bool {
+	isZoneLabel := func(key string) bool {
+		return key == corev1.LabelTopologyZone || key == corev1.LabelFailureDomainBetaZone
+	}
+	for key, value := range s.Spec.NodeSelector {
+		if isZoneLabel(key) && value != zone {
+			return false
+		}
+	}
+	a := s.Spec.Affinity
+	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
+		return true
+	}
+	excludes := func(r corev1.NodeSelectorRequirement) bool {
+		listed := slices.Contains(r.Values, zone)
+		return isZoneLabel(r.Key) &&
+			(r.Operator == corev1.NodeSelectorOpIn && !listed || r.Operator == corev1.NodeSelectorOpNotIn && listed)
+	}
+	return slices.ContainsFunc(a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms,
+		func(term corev1.NodeSelectorTerm) bool { return !slices.ContainsFunc(term.MatchExpressions, excludes) })
+}
+
+// placement is what the scheduling rules of a StatefulSet guarantee.
+type placement struct {
+	separatesNodes, spreadsZones bool
+	zones                        []string // the cluster's zones in which the pods may run
+}
+
+func placementOf(t *regions.Topology, c regions.Cluster, set map[string]any) placement {
+	if t.SetPerZone() { // each StatefulSet is pinned to its zone, and kustomize.CheckKept protects that
+		return placement{separatesNodes: SeparatesNodes(set), spreadsZones: true, zones: c.Zones}
+	}
+	s := schedulingOf(set)
+	return placement{
+		separatesNodes: SeparatesNodes(set),
+		spreadsZones:   s.spreads(corev1.LabelTopologyZone, t.Spec.Locality.Zone == "none"), // nodes need not have the label then
+		zones:          slices.DeleteFunc(slices.Clone(c.Zones), func(zone string) bool { return !s.allowsZone(zone) }),
+	}
+}
+
+func (w *Workload) placementFindings() []Finding {
+	p := placementOf(w.topology, w.cluster, w.set)
+	var out []Finding
+	if !p.separatesNodes {
+		out = append(out, w.finding(regions.CodePlacementWeakened, "nodes", "keep the required podAntiAffinity on "+corev1.LabelHostname+
+			". A JSON patch that adds affinity replaces all of it: add affinity/nodeAffinity instead",
+			"it has no required pod anti-affinity, so replicas may share a node"))
+	}
+	if !p.spreadsZones {
+		out = append(out, w.finding(regions.CodePlacementWeakened, "spread", "keep the constraint on "+corev1.LabelTopologyZone+
+			" with maxSkew 1. To add a constraint, append to topologySpreadConstraints/-",
+			"it has no enforced zone spread constraint, so replicas may share an availability zone"))
+	}
+	if len(p.zones) < len(w.cluster.Zones) {
+		excluded := slices.DeleteFunc(slices.Clone(w.cluster.Zones), func(zone string) bool { return slices.Contains(p.zones, zone) })
+		out = append(out, w.finding(regions.CodePlacementWeakened, "zones", "allow all zones, or remove those zones from the cluster's "+
+			"zones in the topology", "its nodeSelector or node affinity excludes %s, which the topology lists under zones",
+			strings.Join(excluded, ", ")))
+	}
+	return out
+}
+
+// WorstLayout returns the declared layout with the replicas as concentrated as the scheduling rules of the built manifests allow.
+func WorstLayout(t *regions.Topology, built map[string][]map[string]any) regions.Layout {
+	layout := regions.DeclaredLayout(t)
+	placements := map[regions.ReplicaID]*placement{} // by the pool's first replica
+	for _, c := range t.OrderedClusters() {
+		for _, pool := range t.Pools(c) {
+			if set := findObject(built[c.Name], "StatefulSet", pool.Name); set != nil && pool.Replicas > 1 {
+				p := placementOf(t, c, set)
+				if len(p.zones) == len(c.Zones) && p.spreadsZones {
+					p.zones = nil // as declared
+				}
+				placements[regions.ReplicaID{Cluster: c.Name, Pool: pool.Name}] = &p
+			}
+		}
+	}
+	for i := range layout.Members {
+		m := &layout.Members[i]
+		p := placements[regions.ReplicaID{Cluster: m.ID.Cluster, Pool: m.ID.Pool}]
+		switch {
+		case p == nil:
+			continue
+		case m.Zone == "" || len(p.zones) == 0:
+		case p.spreadsZones:
+			m.Zone = p.zones[m.ID.Ordinal%len(p.zones)]
+		default:
+			m.Zone = p.zones[0]
+		}
+		if !p.separatesNodes {
+			m.Node = "shared/" + m.Zone
+		}
+	}
+	return layout
+}
+
+// Guarantee returns the survival goal, lowered to what a layout tolerates in steady state and during an update.
+func Guarantee(t *regions.Topology, layout regions.Layout) (steadyState, whileUpdating regions.Failure) {
+	lower := func(goal regions.Failure, down int) regions.Failure {
+		if goal == regions.FailureNone || goal == "" {
+			return goal
+		}
+		failures, exposure := regions.Failures(), layout.WorstExposure(down)
+		for _, f := range slices.Backward(failures[:slices.Index(failures, goal)+1]) {
+			if exposure.Survives[f] {
+				return f
+			}
+		}
+		return regions.FailureNone
+	}
+	return lower(t.Spec.Survive.Failure, 0), lower(t.Spec.Survive.WhileUpdating, t.Spec.Rollout.MaxUnavailable)
+}

@@ -1,0 +1,162 @@
+package manifest
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/regions"
+)
+
+// location is the storage behind a path of a container.
+type location struct {
+	// volume identifies the storage independently of the pod's name for it, in words for messages.
+	volume string
+	path   string // within the volume
+	onPVC  bool
+	// persistent: the storage outlives the pod. That includes a hostPath or NFS volume, which is not a PVC.
+	persistent bool
+}
+
+func (l location) String() string {
+	switch {
+	case !l.persistent:
+		return l.volume
+	case l.path == ".":
+		return "the root of " + l.volume
+	}
+	return fmt.Sprintf("directory %s of %s", l.path, l.volume)
+}
+
+// sameData reports whether a pod finds the same files at both locations. Ephemeral storage is empty in every new pod.
+func (l location) sameData(other location) bool {
+	return l == other || !l.persistent && !other.persistent
+}
+
+// isWithin reports whether an absolute path is dir or lies below it.
+func isWithin(file, dir string) bool {
+	return file == dir || strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/")
+}
+
+// mountsOf returns the mounts of a container with absolute, clean paths. A block device counts as a mount.
+func mountsOf(c corev1.Container) []corev1.VolumeMount {
+	mounts := slices.Clone(c.VolumeMounts)
+	for _, device := range c.VolumeDevices {
+		mounts = append(mounts, corev1.VolumeMount{Name: device.Name, MountPath: device.DevicePath})
+	}
+	for i := range mounts {
+		mounts[i].MountPath = path.Join("/", mounts[i].MountPath)
+	}
+	return mounts
+}
+
+// mountOf returns the innermost mount that contains a path, and the path within its volume.
+func (w *Workload) mountOf(c corev1.Container, file string) (mount corev1.VolumeMount, inVolume string, found bool) {
+	file = path.Clean(file)
+	for _, m := range mountsOf(c) {
+		if isWithin(file, m.MountPath) && len(m.MountPath) >= len(mount.MountPath) {
+			mount, found = m, true
+		}
+	}
+	subPath := mount.SubPath
+	if mount.SubPathExpr != "" {
+		subPath = w.pods.Expand(c, mount.SubPathExpr)[0]
+	}
+	return mount, path.Join(".", subPath, strings.TrimPrefix(file, mount.MountPath)), found
+}
+
+func (w *Workload) podVolume(name string) corev1.VolumeSource {
+	if at := slices.IndexFunc(w.pods.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == name }); at >= 0 {
+		return w.pods.Spec.Volumes[at].VolumeSource
+	}
+	return corev1.VolumeSource{}
+}
+
+// locate returns the storage behind an absolute path of a container.
+func (w *Workload) locate(c corev1.Container, file string) location {
+	mount, inVolume, found := w.mountOf(c, file)
+	if !found {
+		return location{volume: "the container's ephemeral file system"}
+	}
+	// The StatefulSet controller replaces a pod volume that has the name of a claim template.
+	if slices.ContainsFunc(regions.VolumesOf(w.set), func(v regions.VolumeTemplate) bool { return v.Name == mount.Name }) {
+		return location{volume: "the PVC of claim template " + mount.Name, path: inVolume, onPVC: true, persistent: true}
+	}
+	source := w.podVolume(mount.Name)
+	switch {
+	case source.PersistentVolumeClaim != nil:
+		return location{volume: "PVC " + source.PersistentVolumeClaim.ClaimName, path: inVolume, onPVC: true, persistent: true}
+	case source.HostPath != nil:
+		return location{volume: "the node's file system (hostPath)", path: path.Join(source.HostPath.Path, inVolume), persistent: true}
+	case source.NFS != nil:
+		return location{volume: "NFS server " + source.NFS.Server, path: path.Join(source.NFS.Path, inVolume), persistent: true}
+	}
+	kind := sourceKind(source)
+	return location{volume: kind + " volume " + mount.Name, path: inVolume, persistent: !IsEphemeral(kind)}
+}
+
+// sourceKind returns the field that a volume source sets, such as configMap.
+func sourceKind(source corev1.VolumeSource) string {
+	var fields map[string]any
+	if text, err := json.Marshal(source); err == nil && json.Unmarshal(text, &fields) == nil {
+		for kind := range fields {
+			return kind
+		}
+	}
+	return "emptyDir" // the API server's default
+}
+
+// IsEphemeral reports whether a kind of volume source (core/v1 VolumeSource) is deleted with its pod, or cannot hold data.
+func IsEphemeral(kind string) bool {
+	return slices.Contains([]string{"emptyDir", "ephemeral", "csi", "configMap", "secret", "projected", "downwardAPI", "image", "gitRepo"},
+		kind)
+}
+
+// pvcMount is a path at which a container sees a PVC.
+type pvcMount struct {
+	container, path string
+	location
+}
+
+func (w *Workload) pvcMounts() []pvcMount {
+	var out []pvcMount
+	for _, c := range w.allContainers() {
+		for _, m := range mountsOf(c) {
+			if at := w.locate(c, m.MountPath); at.onPVC {
+				out = append(out, pvcMount{c.Name, m.MountPath, at})
+			}
+		}
+	}
+	return out
+}
+
+// mountChanges describes every path at which a container sees a PVC now and would see something else with the next template.
+func mountChanges(running, next *Workload) []string {
+	var out []string
+	nextMounts := next.pvcMounts()
+	unchanged := slices.DeleteFunc(running.pvcMounts(), func(m pvcMount) bool { return !slices.Contains(nextMounts, m) })
+	for _, old := range running.allContainers() {
+		updated, kept := containerNamed(next.allContainers(), old.Name)
+		var seen []string
+		for _, m := range slices.Concat(mountsOf(old), mountsOf(updated)) {
+			before, after := running.locate(old, m.MountPath), next.locate(updated, m.MountPath)
+			if !before.onPVC || before == after || slices.Contains(seen, m.MountPath) {
+				continue
+			}
+			seen = append(seen, m.MountPath)
+			renamed := slices.ContainsFunc(nextMounts, func(n pvcMount) bool { return n.path == m.MountPath && n.location == before })
+			sidecar := slices.ContainsFunc(unchanged, func(u pvcMount) bool { return u.volume == before.volume })
+			switch {
+			case kept:
+				out = append(out, fmt.Sprintf("%s in container %s would change from %s to %s", m.MountPath, old.Name, before, after))
+			case !renamed && !sidecar:
+				out = append(out, fmt.Sprintf("container %s, which mounts %s at %s, would be removed", old.Name, before, m.MountPath))
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,108 @@
+package manifest
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/kustomize/profiles"
+	"quorate.dev/quorate/kustomize/startup"
+	"quorate.dev/quorate/regions"
+)
+
+// Workload is a StatefulSet together with the ConfigMaps and Secrets that its pods read.
+type Workload struct {
+	topology *regions.Topology
+	cluster  regions.Cluster
+	profile  profiles.Facts
+	set      map[string]any
+	objects  []map[string]any
+	pods     startup.Pods
+	// database is the database's container, with imported variables written out (resolveEnv). Its name is empty if it is not known.
+	database corev1.Container
+	// missingEnv: that container imports variables from an object that is not among objects.
+	missingEnv bool
+	command    commandLine
+}
+
+// NewWorkload reads a StatefulSet. objects are the other objects of its namespace, as far as they are known.
+func NewWorkload(t *regions.Topology, c regions.Cluster, set map[string]any, objects []map[string]any) *Workload {
+	w := &Workload{topology: t, cluster: c, set: set, objects: objects}
+	w.profile, _ = profiles.Of(t.Spec.Profile)
+	// A template with a value of the wrong type fails the build. Here it has no containers, and so no findings.
+	w.pods, _ = startup.Of(mapAt(set, "spec", "template"), "", c.Namespace, c.DNSDomain())
+	if container, found := w.findDatabase(); found {
+		w.database, w.missingEnv = w.resolveEnv(container)
+		w.command = w.readCommand()
+	}
+	return w
+}
+
+// findDatabase returns the container that the topology or the profile names, or else the one that starts a known database.
+func (w *Workload) findDatabase() (corev1.Container, bool) {
+	containers := w.pods.Spec.Containers
+	if c, found := containerNamed(containers, cmp.Or(w.topology.Spec.Container, w.profile.Container)); found {
+		return c, true
+	}
+	if len(containers) == 1 {
+		return containers[0], true
+	}
+	start, _ := w.pods.Start()
+	return containerNamed(containers, start.Container)
+}
+
+func containerNamed(containers []corev1.Container, name string) (corev1.Container, bool) {
+	if at := slices.IndexFunc(containers, func(c corev1.Container) bool { return c.Name == name }); at >= 0 {
+		return containers[at], true
+	}
+	return corev1.Container{}, false
+}
+
+func (w *Workload) allContainers() []corev1.Container {
+	return slices.Concat(w.pods.Spec.InitContainers, w.pods.Spec.Containers)
+}
+
+// Findings returns the faults of the StatefulSet, except those of CheckSchema.
+func (w *Workload) Findings() []Finding {
+	if len(w.pods.Spec.Containers) == 0 {
+		return nil
+	}
+	return slices.Concat(w.DataNotOnPVC(), w.DestructiveFlags(), w.unsafeFlags(), w.conflictingSettings(), w.invalidArguments(),
+		w.storageOverrides(), w.placementFindings(), w.undefinedVariables())
+}
+
+func (w *Workload) finding(code, subject, hint, format string, args ...any) Finding {
+	return Finding{
+		Code: code, Kind: "StatefulSet", Name: objectName(w.set), Subject: subject,
+		Message: regions.OneLine(fmt.Sprintf(format, args...)), Hint: regions.OneLine(hint),
+	}
+}
+
+// usesOwnBase reports whether the manifests are the user's rather than the profile's.
+func (w *Workload) usesOwnBase() bool { return w.topology.Spec.Base != "" }
+
+// storageOverrides reports a volume claim template whose size or class differs from spec.storage, which then has no effect.
+func (w *Workload) storageOverrides() []Finding {
+	name, want := w.profile.Running.Checks.DataVolume, w.topology.StorageOf(w.cluster)
+	volumes := regions.VolumesOf(w.set)
+	at := slices.IndexFunc(volumes, func(v regions.VolumeTemplate) bool { return v.Name == name })
+	if w.usesOwnBase() || at < 0 {
+		return nil
+	}
+	override := func(field, built, wanted string) Finding {
+		hint := fmt.Sprintf("set storage.%s under spec or under the cluster instead. A strategic merge patch replaces the whole "+
+			"volumeClaimTemplates list, so change other fields with a JSON patch on /spec/volumeClaimTemplates/0/", field)
+		return w.finding(regions.CodeStorageOverridden, field, hint, "volume claim template %s has %s, which overrides storage.%s: %s in "+
+			"the topology", name, built, field, wanted)
+	}
+	var out []Finding
+	if size := volumes[at].Size; regions.Bytes(size) != regions.Bytes(want.Size) {
+		out = append(out, override("size", "size "+cmp.Or(size, "(unset)"), want.Size))
+	}
+	if class := volumes[at].Class; class != want.ClassName {
+		out = append(out, override("className", "StorageClass "+cmp.Or(class, "(cluster default)"), want.ClassName))
+	}
+	return out
+}

@@ -1,0 +1,137 @@
+package planner
+
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/regions"
+)
+
+// deployedFaults finds the faults of what runs now. They are computed on demand, since most manifests have none to compare.
+type deployedFaults struct {
+	pic    *picture
+	bySite map[*site][]manifest.Finding
+}
+
+func (c deployedFaults) in(s *site) []manifest.Finding {
+	found, known := c.bySite[s]
+	if known {
+		return found
+	}
+	for _, p := range s.pools {
+		for _, w := range deployedWorkloads(c.pic, s, p.name) {
+			found = append(found, w.Findings()...)
+		}
+	}
+	for _, o := range s.objects {
+		found = append(found, manifest.CheckSchema(o.Live)...)
+	}
+	c.bySite[s] = found
+	return found
+}
+
+// has reports whether a fault is deployed in a cluster. A new or rebuilt StatefulSet may inherit one that every other cluster has.
+func (c deployedFaults) has(s *site, f manifest.Finding) bool {
+	if f.In(c.in(s)) {
+		return true
+	}
+	if f.Kind != "StatefulSet" || len(deployedWorkloads(c.pic, s, f.Name)) > 0 {
+		return false
+	}
+	running := slices.DeleteFunc(slices.Clone(c.pic.sites), func(other *site) bool { return len(other.state.Pods) == 0 || other.leaves })
+	lacksFault := func(other *site) bool { return !slices.ContainsFunc(c.in(other), f.SameFault) }
+	return len(running) > 0 && !slices.ContainsFunc(running, lacksFault)
+}
+
+// deployedWorkloads returns a StatefulSet with each pod template that its replicas run or last ran. It is empty for a new one.
+func deployedWorkloads(pic *picture, s *site, name string) []*manifest.Workload {
+	p := poolNamed(pic, regions.ReplicaID{Cluster: s.name, Pool: name})
+	if p == nil {
+		return nil
+	}
+	var revisions []string
+	var out []*manifest.Workload
+	for ordinal := range max(p.members, p.replicas()) {
+		if revision := replicaRevision(p, ordinal); !slices.Contains(revisions, revision) {
+			revisions = append(revisions, revision)
+			if template := revisionTemplate(pic, p, revision); template != nil {
+				out = append(out, deployedWorkload(pic, p, template, liveObjects(pic, s)))
+			}
+		}
+	}
+	return out
+}
+
+// replicaRevision returns the revision that a replica runs or, without a pod, the last one that all replicas ran.
+func replicaRevision(p *pool, ordinal int) string {
+	if pod := p.pod(ordinal); pod != nil {
+		return pod.Revision
+	}
+	if p.live != nil {
+		return p.live.CurrentRevision
+	}
+	return ""
+}
+
+// revisionTemplate returns the pod template of a revision. If that is gone, it returns the live or the recorded template, or nil.
+func revisionTemplate(pic *picture, p *pool, revision string) map[string]any {
+	if p.live != nil {
+		if at := slices.IndexFunc(p.live.Revisions, func(r regions.Revision) bool { return r.Name == revision }); at >= 0 {
+			return p.live.Revisions[at].Template
+		}
+	}
+	if object := findSetObject(p.site.objects, p.name); object != nil && object.Live != nil {
+		return podTemplate(object.Live)
+	}
+	return pic.Former[p.site.name][p.name]
+}
+
+// deployedWorkload returns a pool's StatefulSet with a pod template, and with the live volume claim templates if there are any.
+func deployedWorkload(pic *picture, p *pool, template map[string]any, objects []map[string]any) *manifest.Workload {
+	set := p.site.desiredSet(p.name)
+	if object := findSetObject(p.site.objects, p.name); object != nil && object.Live != nil {
+		set = object.Live
+	}
+	if set == nil {
+		return manifest.NewWorkload(pic.Topology, p.site.cluster, nil, nil)
+	}
+	return manifest.NewWorkload(pic.Topology, p.site.cluster, WithTemplate(set, template), objects)
+}
+
+// liveObjects returns the objects of a cluster as they are now. Where one was not read, the desired object stands in for it.
+func liveObjects(pic *picture, s *site) []map[string]any {
+	var out []map[string]any
+	for _, o := range s.objects {
+		if o.Live != nil {
+			out = append(out, o.Live)
+		}
+	}
+	return slices.Concat(out, desiredObjects(pic, s))
+}
+
+// desiredObjects returns the objects of a cluster as they are after an apply.
+func desiredObjects(pic *picture, s *site) []map[string]any {
+	return slices.Concat(s.desired, pic.ConfigMaps[s.name])
+}
+
+// ConfigMapsToRead returns, by cluster, the ConfigMaps that configure the database and are not in its overlay: those that users manage
+// themselves, and earlier versions of generated ones. The caller reads them into Input.ConfigMaps.
+func ConfigMapsToRead(in Input) map[string][]string {
+	in.ConfigMaps = nil
+	pic, out := newPicture(in), map[string][]string{}
+	for _, p := range pic.pools() {
+		s := p.site
+		if s.away() || s.leaves {
+			continue
+		}
+		desired := manifest.NewWorkload(pic.Topology, s.cluster, s.desiredSet(p.name), s.desired)
+		for _, w := range append(deployedWorkloads(pic, s, p.name), desired) {
+			for _, name := range w.MissingConfigMaps() {
+				if !slices.Contains(out[s.name], name) {
+					out[s.name] = append(out[s.name], name)
+				}
+			}
+		}
+	}
+	return out
+}

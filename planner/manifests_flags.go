@@ -1,0 +1,69 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/internal/manifest"
+	"quorate.dev/quorate/regions"
+)
+
+// refuseDestructiveStarts refuses any plan that starts a replica with a destructive flag, even if the running replicas have it.
+func refuseDestructiveStarts(pic *picture, d *draft) {
+	if pic.AssumeDeployed {
+		return
+	}
+	applies := slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return s.Traits().Overlay })
+	partitions, checked := map[*pool]int{}, map[string]bool{}
+	for _, step := range d.plan.Steps {
+		traits := step.Traits()
+		stepPool := poolNamed(pic, regions.ReplicaID{Cluster: step.Cluster, Pool: step.Payload.Pool})
+		if lowest, lowered := partitions[stepPool]; traits.Renews && step.Payload.Partition != nil {
+			if partitions[stepPool] = *step.Payload.Partition; lowered {
+				partitions[stepPool] = min(lowest, *step.Payload.Partition)
+			}
+		}
+		if traits.Replicas != Restarts && traits.Replicas != Adds {
+			continue
+		}
+		for _, id := range slices.Concat(step.Disrupts, step.Payload.Targets) {
+			p := poolNamed(pic, id)
+			if p == nil {
+				continue
+			}
+			partition, lowered := partitions[p]
+			revision := replicaRevision(p, id.Ordinal)
+			if lowered && id.Ordinal >= partition || p.replicas() == 0 && !p.comesBackAsBefore() {
+				revision = "" // the desired template
+			}
+			if key := id.Cluster + "/" + id.Pool + "/" + revision; !checked[key] {
+				checked[key] = true
+				refuseDestructiveStart(d, step, id, startingWorkload(pic, p, revision, applies))
+			}
+		}
+	}
+}
+
+// startingWorkload returns what a new pod of a pool is created from. An empty revision stands for the desired template.
+func startingWorkload(pic *picture, p *pool, revision string, applies bool) *manifest.Workload {
+	objects := liveObjects(pic, p.site)
+	if applies {
+		objects = desiredObjects(pic, p.site)
+	}
+	template := podTemplate(p.site.desiredSet(p.name))
+	if revision != "" {
+		template = revisionTemplate(pic, p, revision)
+	}
+	return deployedWorkload(pic, p, template, objects)
+}
+
+func refuseDestructiveStart(d *draft, step Step, id regions.ReplicaID, w *manifest.Workload) {
+	for _, f := range w.DestructiveFlags() {
+		if !slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Code == f.Code && r.Cluster == id.Cluster }) {
+			d.refuse(Refusal{
+				Code: f.Code, Cluster: id.Cluster, Step: step.ID, Hint: f.Hint,
+				Message: fmt.Sprintf("%s must not be started: %s", id, f.Message),
+			})
+		}
+	}
+}

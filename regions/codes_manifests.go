@@ -1,0 +1,38 @@
+package regions
+
+// The codes of faults in built manifests. They are warnings offline; a plan that introduces one of them is refused with the same code.
+const (
+	CodeDataNotOnPVC         = "data-not-on-pvc"
+	CodeDestructiveFlag      = "destructive-flag"
+	CodeUnsafeFlag           = "unsafe-flag"
+	CodeFlagAndVariable      = "flag-and-variable"
+	CodeInvalidArgument      = "invalid-argument"
+	CodeStorageOverridden    = "storage-overridden"
+	CodePlacementWeakened    = "placement-weakened"
+	CodeUnknownManifestField = "unknown-manifest-field"
+	CodeDuplicateEntry       = "duplicate-entry"
+	CodeInvalidEnum          = "invalid-enum-value"
+)
+
+// The codes of likely mistakes in built manifests, for which no plan is refused.
+const (
+	CodePatchTargetsSidecar = "patch-targets-sidecar"
+	CodeUndefinedVariable   = "undefined-variable"
+)
+
+func manifestCodes() []CodeDoc {
+	return []CodeDoc{
+		{CodeDataNotOnPVC, SeverityWarning, "a data, WAL or store directory of the database is not on a PVC"},
+		{CodeDestructiveFlag, SeverityWarning, "the database is started with a one-off flag that destroys data or membership"},
+		{CodeUnsafeFlag, SeverityWarning, "the database is started with a flag that risks data, or may be started with a destructive one"},
+		{CodeFlagAndVariable, SeverityWarning, "a setting is given both as a flag and as an environment variable, so the database exits"},
+		{CodeInvalidArgument, SeverityWarning, "the database cannot parse one of its arguments"},
+		{CodeStorageOverridden, SeverityWarning, "a patch or component overrides storage.size or storage.className"},
+		{CodePlacementWeakened, SeverityWarning, "a patch or component removes pod anti-affinity or zone spread, or excludes a zone"},
+		{CodeUnknownManifestField, SeverityWarning, "a manifest has an unknown or misplaced field"},
+		{CodeDuplicateEntry, SeverityWarning, "a manifest lists an environment variable, volume, mount or port twice"},
+		{CodeInvalidEnum, SeverityWarning, "a field of a manifest has a value that Kubernetes does not define"},
+		{CodePatchTargetsSidecar, SeverityWarning, "a JSON patch addresses a container by index and changes a sidecar, not the database"},
+		{CodeUndefinedVariable, SeverityWarning, "a $(VAR) reference precedes the variable's definition, or the variable is not defined"},
+	}
+}
