@@ -15,6 +15,7 @@ func refuseUnsafe(pic *picture, d *draft) {
 	}
 	refuseSharedNames(pic, d)
 	refuseUnspread(pic, d)
+	refuseFractionalSizes(pic, d)
 	if pic.Offline {
 		return
 	}

@@ -70,7 +70,7 @@ func securityHint(t *regions.Topology, s *site) string {
 
 // stopsPods says what to do about a warning that means that pods will not start. It is empty for all other warnings.
 func stopsPods(t *regions.Topology, s *site, text string) string {
-	if strings.Contains(text, "fractional byte value") {
+	if strings.Contains(text, "fractional byte value") && !strings.Contains(text, "[storage]") { // see refuseFractionalSizes
 		return "write whole bytes, such as 512Mi: the suffix m means a thousandth"
 	}
 	violated := regexp.MustCompile(`would violate PodSecurity "([a-z]+):`).FindStringSubmatch(text)

@@ -1,0 +1,18 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/regions"
+)
+
+// inputWarnings checks the certificates in tls.alsoTrust against the session's clock, if it has one, and the encoding of components
+// and patches.
+func (s *Session) inputWarnings(d *Deployment) regions.Problems {
+	var now time.Time
+	if s.Now != nil {
+		now = s.Now()
+	}
+	return d.read.located(slices.Concat(regions.CheckAlsoTrust(d.Topology, now), d.Rendering.CheckEncodings()))
+}
