@@ -49,6 +49,8 @@ const (
 
 func judgeFinding(pic *picture, d *draft, deployed deployedFaults, s *site, f manifest.Finding) findingVerdict {
 	switch f.Code {
+	case regions.CodeFractionalSize:
+		return findingIgnored // see refuseFractionalSizes, which also knows the sizes of the PVCs
 	case regions.CodeUndefinedVariable:
 		return findingNoted
 	case regions.CodeDataNotOnPVC:

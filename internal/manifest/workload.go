@@ -70,7 +70,7 @@ func (w *Workload) Findings() []Finding {
 		return nil
 	}
 	return slices.Concat(w.DataNotOnPVC(), w.DestructiveFlags(), w.unsafeFlags(), w.conflictingSettings(), w.invalidArguments(),
-		w.storageOverrides(), w.placementFindings(), w.undefinedVariables())
+		w.storageOverrides(), w.fractionalSizes(), w.placementFindings(), w.undefinedVariables())
 }
 
 func (w *Workload) finding(code, subject, hint, format string, args ...any) Finding {
@@ -103,6 +103,18 @@ func (w *Workload) storageOverrides() []Finding {
 	}
 	if class := volumes[at].Class; class != want.ClassName {
 		out = append(out, override("className", "StorageClass "+cmp.Or(class, "(cluster default)"), want.ClassName))
+	}
+	return out
+}
+
+// fractionalSizes reports sizes that are not a whole number of bytes. The topology's own sizes are left to regions.Parse.
+func (w *Workload) fractionalSizes() []Finding {
+	var out []Finding
+	for _, v := range regions.VolumesOf(w.set) {
+		problem, hint := regions.FractionalSize(v.Size)
+		if problem != "" && !regions.SameQuantity(v.Size, w.topology.StorageOf(w.cluster).Size) {
+			out = append(out, w.finding(regions.CodeFractionalSize, v.Name+" "+v.Size, hint, "volume claim template %s: %s", v.Name, problem))
+		}
 	}
 	return out
 }

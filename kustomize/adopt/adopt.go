@@ -52,6 +52,8 @@ type Options struct {
 	Into []Cluster
 	// Replicas says how many replicas clusters are to have then, by their names; the others get a number that suits.
 	Replicas map[string]int
+	// SkipDataVolumeChecks allows Into for a database whose data directory is not on a PVC.
+	SkipDataVolumeChecks bool
 }
 
 // Result is what was written.

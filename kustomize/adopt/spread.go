@@ -30,6 +30,8 @@ type way struct {
 	old      int         // how many of them it runs in
 	problems *multierror.Error
 	notes    []string
+
+	skipDataVolumeChecks bool
 }
 
 func (w *way) refuse(cluster, format string, args ...any) {
@@ -45,7 +47,7 @@ func (w *way) note(format string, args ...any) {
 // spread adds the files and notes for Options.Into.
 func spread(out Result, old []collected, sets []string, db database, o Options) (Result, error) {
 	db.spreads = true
-	w := &way{db: db, set: sets[0], clusters: slices.Clone(old), old: len(old)}
+	w := &way{db: db, set: sets[0], clusters: slices.Clone(old), old: len(old), skipDataVolumeChecks: o.SkipDataVolumeChecks}
 	for _, c := range old {
 		for _, problem := range c.rotatorProblems() {
 			w.refuse(c.Name, "%s", problem)

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
 
@@ -92,6 +93,15 @@ func (w *way) checkVolumes(c collected, set map[string]any) {
 	if !lasting && len(claims) == 0 {
 		w.refuse(c.Name, "StatefulSet %s has no volume that outlives its pods, so each replica would lose its data as it restarts; "+
 			"volumeClaimTemplates cannot be added: restore a backup into a database that has them", w.set)
+		return
+	}
+	if w.skipDataVolumeChecks {
+		return
+	}
+	adopted := &regions.Topology{Spec: regions.Spec{Profile: w.db.profile, Container: text(w.container(c), "name")}}
+	for _, f := range manifest.NewWorkload(adopted, regions.Cluster{Namespace: c.Namespace}, set, c.Objects).DataNotOnPVC() {
+		w.refuse(c.Name, "%s. Adding regions restarts every replica, so move the data to a PVC first, or pass %s if it survives a restart",
+			f, manifest.SkipDataChecksFlag)
 	}
 }
 

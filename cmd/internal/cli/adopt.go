@@ -86,6 +86,8 @@ func adoptCommand(a *app) *cobra.Command {
 		"kubectl and Helm")
 	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "the `directory` for topology.yaml and base")
 	o.addFlags(cmd)
+	flags.BoolVar(&o.options.SkipDataVolumeChecks, "skip-data-volume-checks", false, "with --into: allow a data directory that is not "+
+		"on a PVC")
 	changeFlags(cmd, &o.consent)
 	dryRunShows(cmd, "write the files and show the plan, without asking")
 	return cmd

@@ -175,8 +175,6 @@ func bring(ctx context.Context, model *fleet.Fleet, in planner.Input, file strin
 	in.AssumeDeployed = true
 	in = model.Observe(in)
 	plan := planner.Build(in)
-	// This stands for a deployment that already runs, so the checks that only apply to new installations do not count.
-	plan.Refusals = slices.DeleteFunc(plan.Refusals, func(r planner.Refusal) bool { return r.Code == regions.CodeFractionalSize })
 	err := session.Runnable(plan)
 	if err == nil {
 		err = model.Bring(ctx, in, plan)

@@ -92,7 +92,7 @@ func (s *Session) Build(read Declaration) (*Deployment, error) {
 	if err := d.build(); err != nil {
 		return d, err
 	}
-	d.Problems = slices.Concat(d.Problems, read.located(kustomize.CheckPitfalls(read.Topology, d.Desired)), d.findings)
+	d.Problems = slices.Concat(d.Problems, s.inputWarnings(d), read.located(kustomize.CheckPitfalls(read.Topology, d.Desired)), d.findings)
 	return d, nil
 }
 
