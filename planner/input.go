@@ -76,8 +76,9 @@ type Input struct {
 	SkipControllerChecks bool
 	// SkipDataVolumeChecks: the user allows data directories that are not on a PVC, and updates that move them.
 	SkipDataVolumeChecks bool
-	// AssumeDeployed: the manifests are known to run already, so none of their faults is refused. A simulation sets up its start with it.
-	AssumeDeployed bool
+	// CheckManifests refuses faults in Desired that the plan would introduce (docs/reference/manifest-checks.md). Every command sets it,
+	// except for the installation with which a simulation reproduces a running deployment. Moved data is refused regardless.
+	CheckManifests bool
 	// ConfigMaps has, by cluster, the live objects that ConfigMapsToRead names, as far as they could be read.
 	ConfigMaps map[string][]map[string]any
 	// FindingSources says which patch or component causes a fault in the manifests, for messages. Its keys are opaque.

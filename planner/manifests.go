@@ -13,16 +13,15 @@ import (
 // checkManifests refuses the faults of the built manifests that the plan would introduce. Faults that are already deployed become
 // notes, so that such a deployment stays operable.
 func checkManifests(pic *picture, d *draft) {
-	if pic.AssumeDeployed {
-		return
-	}
 	deployed := deployedFaults{pic: pic, bySite: map[*site][]manifest.Finding{}}
 	var noted []manifest.Finding
 	for _, s := range pic.sites {
 		if s.away() || s.leaves {
 			continue
 		}
-		refuseDataMoves(pic, d, s)
+		if refuseDataMoves(pic, d, s); !pic.CheckManifests {
+			continue
+		}
 		for _, f := range manifest.Check(pic.Topology, s.cluster, s.desired) {
 			text := f.String() + sourceOf(pic, s, f)
 			switch judgeFinding(pic, d, deployed, s, f) {
@@ -56,9 +55,6 @@ func judgeFinding(pic *picture, d *draft, deployed deployedFaults, s *site, f ma
 	case regions.CodeDataNotOnPVC:
 		if pic.SkipDataVolumeChecks {
 			return findingNoted
-		}
-		if pic.spreading { // that restarts every replica
-			return findingRefused
 		}
 	case regions.CodePlacementWeakened:
 		return judgePlacement(pic, d, deployed, s, f)

@@ -10,7 +10,7 @@ import (
 
 // refuseDestructiveStarts refuses any plan that starts a replica with a destructive flag, even if the running replicas have it.
 func refuseDestructiveStarts(pic *picture, d *draft) {
-	if pic.AssumeDeployed {
+	if !pic.CheckManifests {
 		return
 	}
 	applies := slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return s.Traits().Overlay })

@@ -38,9 +38,12 @@ func (d *draft) promise(pic *picture) {
 		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Basis: basisDeclared,
 		InForce: pic.initialised || pic.incomplete(), // a replica that nobody could see may have data as well
 	}
-	worst := manifest.WorstLayout(pic.Topology, pic.Desired)
-	p.Guaranteed = weakerGuarantee(pic.Topology, worst)
-	d.members = regions.Membership{Layout: worst, Down: map[regions.ReplicaID]bool{}}
+	layout := regions.DeclaredLayout(pic.Topology)
+	if pic.CheckManifests {
+		layout = manifest.WorstLayout(pic.Topology, pic.Desired)
+		p.Guaranteed = weakerGuarantee(pic.Topology, layout)
+	}
+	d.members = regions.Membership{Layout: layout, Down: map[regions.ReplicaID]bool{}}
 	if p.InForce {
 		d.members = regions.MembersNow(pic.wide, pic.answers, regions.UnaskedStay)
 		if slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool { return len(s.Pods) > 0 }) {

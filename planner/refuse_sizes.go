@@ -11,7 +11,7 @@ import (
 // the deployment already uses in any cluster is accepted, so that it can still be updated, scaled and repaired, and so that an
 // interrupted expansion can resume.
 func refuseFractionalSizes(pic *picture, d *draft) {
-	if pic.GoesBack || pic.AssumeDeployed {
+	if pic.GoesBack || !pic.CheckManifests {
 		return
 	}
 	var reported []string

@@ -113,7 +113,7 @@ func (w *Workload) fractionalSizes() []Finding {
 	for _, v := range regions.VolumesOf(w.set) {
 		problem, hint := regions.FractionalSize(v.Size)
 		if problem != "" && !regions.SameQuantity(v.Size, w.topology.StorageOf(w.cluster).Size) {
-			out = append(out, w.finding(regions.CodeFractionalSize, v.Name+" "+v.Size, hint, "volume claim template %s: %s", v.Name, problem))
+			out = append(out, w.finding(regions.CodeFractionalSize, v.Name+" "+v.Size, hint, "claim template %s: %s", v.Name, problem))
 		}
 	}
 	return out

@@ -172,7 +172,7 @@ func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.S
 
 // bring installs what has to exist when the rehearsal begins.
 func bring(ctx context.Context, model *fleet.Fleet, in planner.Input, file string) error {
-	in.AssumeDeployed = true
+	in.CheckManifests = false // this deployment runs already
 	in = model.Observe(in)
 	plan := planner.Build(in)
 	err := session.Runnable(plan)

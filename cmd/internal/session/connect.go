@@ -220,7 +220,7 @@ func (d *Deployment) container() string {
 func (w *Clusters) Input(observed []planner.Observation) planner.Input {
 	in := w.Given
 	in.Topology, in.Profile, in.Desired, in.ReplicasAt = w.Topology, w.Profile, w.Desired, w.ReplicasAt
-	in.FindingSources = w.findingSources
+	in.CheckManifests, in.FindingSources = true, w.findingSources
 	in.Observed, in.Replication, in.Now, in.GoesBack = observed, w.Replication(), w.Now(), w.TakesBack != ""
 	return in
 }

@@ -236,6 +236,7 @@ func (d *Deployment) Names() []string {
 // Wanted returns what a plan is made from, as far as that needs no look at any cluster.
 func (d *Deployment) Wanted() planner.Input {
 	return planner.Input{
-		Topology: d.Topology, Profile: d.Profile, Desired: d.Desired, ReplicasAt: d.ReplicasAt, FindingSources: d.findingSources,
+		Topology: d.Topology, Profile: d.Profile, Desired: d.Desired, ReplicasAt: d.ReplicasAt, CheckManifests: true,
+		FindingSources: d.findingSources,
 	}
 }

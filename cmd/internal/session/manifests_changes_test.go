@@ -27,7 +27,7 @@ func simulateDeployed(t *testing.T, d *Deployment) *fleet.Fleet {
 	t.Helper()
 	clusters := fleet.New(d.Topology, fleet.Assumptions{Start: time.Unix(1e9, 0), Restart: time.Second})
 	in := d.Wanted()
-	in.AssumeDeployed = true
+	in.CheckManifests = false
 	in = clusters.Observe(in)
 	plan := planner.Build(in)
 	assert.NilError(t, Runnable(plan))
