@@ -35,7 +35,7 @@ func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regio
 				continue
 			}
 			set := built[c.Name][at]
-			if !keepsData(set) {
+			if !manifest.MountsPersistentVolume(set) {
 				warn(regions.CodeNoDataVolume, pool.Name, fmt.Sprintf("StatefulSet %s (cluster %s) has no volume that outlives its pods: "+
 					"a replica that is replaced has lost its data", pool.Name, c.Name),
 					"add volumeClaimTemplates to it in spec.base, and mount the volume where the database writes")
@@ -48,29 +48,4 @@ func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regio
 		}
 	}
 	return out
-}
-
-// keepsData tells whether a container uses a volume that is still there when the pod is replaced.
-func keepsData(set map[string]any) bool {
-	lasting := map[any]bool{}
-	spec, _ := set["spec"].(map[string]any)
-	for _, claim := range listOf(spec, "volumeClaimTemplates") {
-		lasting[nameOf(claim)] = true
-	}
-	pod, _ := field(set, "spec", "template", "spec").(map[string]any)
-	for _, volume := range listOf(pod, "volumes") {
-		for source := range volume {
-			if source != "name" && !manifest.IsEphemeral(source) {
-				lasting[volume["name"]] = true
-			}
-		}
-	}
-	for _, container := range listOf(pod, "containers") {
-		for _, mount := range slices.Concat(listOf(container, "volumeMounts"), listOf(container, "volumeDevices")) {
-			if lasting[mount["name"]] {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -77,7 +77,7 @@ type Input struct {
 	// SkipDataVolumeChecks: the user allows data directories that are not on a PVC, and updates that move them.
 	SkipDataVolumeChecks bool
 	// CheckManifests refuses faults in Desired that the plan would introduce (docs/reference/manifest-checks.md). Every command sets it,
-	// except for the installation with which a simulation reproduces a running deployment. Moved data is refused regardless.
+	// except for the installation with which a simulation reproduces a running deployment.
 	CheckManifests bool
 	// ConfigMaps has, by cluster, the live objects that ConfigMapsToRead names, as far as they could be read.
 	ConfigMaps map[string][]map[string]any

@@ -13,15 +13,16 @@ import (
 // checkManifests refuses the faults of the built manifests that the plan would introduce. Faults that are already deployed become
 // notes, so that such a deployment stays operable.
 func checkManifests(pic *picture, d *draft) {
+	if !pic.CheckManifests {
+		return
+	}
 	deployed := deployedFaults{pic: pic, bySite: map[*site][]manifest.Finding{}}
 	var noted []manifest.Finding
 	for _, s := range pic.sites {
 		if s.away() || s.leaves {
 			continue
 		}
-		if refuseDataMoves(pic, d, s); !pic.CheckManifests {
-			continue
-		}
+		refuseDataMoves(pic, d, s)
 		for _, f := range manifest.Check(pic.Topology, s.cluster, s.desired) {
 			text := f.String() + sourceOf(pic, s, f)
 			switch judgeFinding(pic, d, deployed, s, f) {

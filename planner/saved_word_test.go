@@ -33,7 +33,7 @@ func TestNoWishIsBelievedFromTheFile(t *testing.T) {
 	wishes := reflect.ValueOf(planner.Basis{
 		ForceManagers: []string{"helm"}, Again: true, NewCA: true, ExpectNodes: true, Rebuilt: map[string]string{"use1": ""},
 		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, LeaveClaims: true, NewDisks: true, RestartToGrow: true,
-		GitOpsSuspended: true, AllowRemoval: []string{"use1"},
+		GitOpsSuspended: true, AllowRemoval: []string{"use1"}, SkipDataVolumeChecks: true,
 	})
 	for i := range wishes.NumField() {
 		var one planner.Basis

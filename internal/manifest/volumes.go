@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
 
@@ -96,7 +97,7 @@ func (w *Workload) locate(c corev1.Container, file string) location {
 		return location{volume: "NFS server " + source.NFS.Server, path: path.Join(source.NFS.Path, inVolume), persistent: true}
 	}
 	kind := sourceKind(source)
-	return location{volume: kind + " volume " + mount.Name, path: inVolume, persistent: !IsEphemeral(kind)}
+	return location{volume: kind + " volume " + mount.Name, path: inVolume, persistent: !isEphemeral(kind)}
 }
 
 // sourceKind returns the field that a volume source sets, such as configMap.
@@ -110,10 +111,19 @@ func sourceKind(source corev1.VolumeSource) string {
 	return "emptyDir" // the API server's default
 }
 
-// IsEphemeral reports whether a kind of volume source (core/v1 VolumeSource) is deleted with its pod, or cannot hold data.
-func IsEphemeral(kind string) bool {
+// isEphemeral reports whether a kind of volume source (core/v1 VolumeSource) is deleted with its pod, or cannot hold data.
+func isEphemeral(kind string) bool {
 	return slices.Contains([]string{"emptyDir", "ephemeral", "csi", "configMap", "secret", "projected", "downwardAPI", "image", "gitRepo"},
 		kind)
+}
+
+// MountsPersistentVolume reports whether any container of a StatefulSet mounts a volume that outlives the pod.
+func MountsPersistentVolume(set map[string]any) bool {
+	w := &Workload{set: set}
+	w.pods, _ = startup.Of(mapAt(set, "spec", "template"), "", "", "") // as in NewWorkload
+	return slices.ContainsFunc(w.pods.Spec.Containers, func(c corev1.Container) bool {
+		return slices.ContainsFunc(mountsOf(c), func(m corev1.VolumeMount) bool { return w.locate(c, m.MountPath).persistent })
+	})
 }
 
 // pvcMount is a path at which a container sees a PVC.

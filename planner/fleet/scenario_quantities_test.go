@@ -3,7 +3,6 @@ package fleet
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -97,6 +96,14 @@ func TestRejectedWriteGetsAdviceForItsReason(t *testing.T) {
 	}
 }
 
+// checked prepares an apply with the manifest checks that commands enable.
+func checked(f *fleet, w wanted, id string) *command {
+	f.t.Helper()
+	in := f.input(w, id)
+	in.CheckManifests = true
+	return f.command(in, planner.Build(in), id)
+}
+
 func TestFractionalSizesAreNotIntroduced(t *testing.T) {
 	t.Parallel()
 	nodes, etcd := fiveNodes(), wantEtcd(etcdOne)
@@ -108,9 +115,9 @@ func TestFractionalSizesAreNotIntroduced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, withVolumes(whileMounted), func(f *fleet) {
-				f.isRefused(f.prepare(c.after, "install"), regions.CodeFractionalSize)
+				f.isRefused(checked(f, c.after, "install"), regions.CodeFractionalSize)
 				f.mustApply(c.before, "install")
-				f.isRefused(f.prepare(c.after, "change"), regions.CodeFractionalSize)
+				f.isRefused(checked(f, c.after, "change"), regions.CodeFractionalSize)
 			})
 		})
 	}
@@ -120,15 +127,11 @@ func TestDeploymentWithFractionalSizesStaysOperable(t *testing.T) {
 	t.Parallel()
 	simulate(t, withVolumes(whileMounted), func(f *fleet) {
 		w := withQuota(wantEtcd(etcdOne), "0.1Gi").sized("0.1Ti")
-		install := f.prepare(w, "install") // by an earlier version
-		install.plan.Refusals = slices.DeleteFunc(install.plan.Refusals, func(r planner.Refusal) bool {
-			return r.Code == regions.CodeFractionalSize
-		})
-		f.must(install)
-		assert.Check(f.t, f.prepare(w, "again").plan.Empty())
+		f.mustApply(w, "install") // without the checks, as by an earlier version
+		assert.Check(f.t, checked(f, w, "again").plan.Empty())
 		w.image = etcdTwo
-		f.mustApply(w, "update")
-		f.isRefused(f.prepare(w.sized("0.2Ti"), "expand"), regions.CodeFractionalSize)
-		f.mustApply(w.sized("103Gi"), "correct")
+		f.must(checked(f, w, "update"))
+		f.isRefused(checked(f, w.sized("0.2Ti"), "expand"), regions.CodeFractionalSize)
+		f.must(checked(f, w.sized("103Gi"), "correct"))
 	})
 }

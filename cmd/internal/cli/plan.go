@@ -114,8 +114,8 @@ func (a planCmd) makePlan(ctx context.Context, o planOptions) (*planner.Plan, pl
 		if err != nil {
 			return nil, planner.Input{}, err
 		}
-		in := a.session.Given
-		in.Topology, in.Profile, in.Desired, in.Offline = d.Topology, d.Profile, d.Desired, true
+		in := d.WantedWith(a.session.Given)
+		in.Offline = true
 		return planner.Build(in), in, nil
 	}
 	w, observed, err := a.session.Look(ctx, true, a.programs(false))

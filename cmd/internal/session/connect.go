@@ -218,9 +218,7 @@ func (d *Deployment) container() string {
 
 // Input returns all that a plan is made from.
 func (w *Clusters) Input(observed []planner.Observation) planner.Input {
-	in := w.Given
-	in.Topology, in.Profile, in.Desired, in.ReplicasAt = w.Topology, w.Profile, w.Desired, w.ReplicasAt
-	in.CheckManifests, in.FindingSources = true, w.findingSources
+	in := w.WantedWith(w.Given)
 	in.Observed, in.Replication, in.Now, in.GoesBack = observed, w.Replication(), w.Now(), w.TakesBack != ""
 	return in
 }

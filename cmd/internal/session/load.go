@@ -234,9 +234,11 @@ func (d *Deployment) Names() []string {
 }
 
 // Wanted returns what a plan is made from, as far as that needs no look at any cluster.
-func (d *Deployment) Wanted() planner.Input {
-	return planner.Input{
-		Topology: d.Topology, Profile: d.Profile, Desired: d.Desired, ReplicasAt: d.ReplicasAt, CheckManifests: true,
-		FindingSources: d.findingSources,
-	}
+func (d *Deployment) Wanted() planner.Input { return d.WantedWith(planner.Input{}) }
+
+// WantedWith is Wanted together with the options in given.
+func (d *Deployment) WantedWith(given planner.Input) planner.Input {
+	given.Topology, given.Profile, given.Desired, given.ReplicasAt = d.Topology, d.Profile, d.Desired, d.ReplicasAt
+	given.CheckManifests, given.FindingSources = true, d.findingSources
+	return given
 }

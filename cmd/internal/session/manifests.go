@@ -38,8 +38,8 @@ func (d *Deployment) checkManifests() {
 				continue
 			}
 			reported = append(reported, f)
-			if f.Code == regions.CodePlacementWeakened && f.source == basePath {
-				continue // a base need not have the profile's scheduling rules; the survival goal shows the effect
+			if d.isReportedElsewhere(c, f) {
+				continue
 			}
 			d.findings = append(d.findings, regions.Problem{
 				Severity: regions.SeverityWarning, Code: f.Code, Path: f.source, Line: lines[f.source],
@@ -50,6 +50,19 @@ func (d *Deployment) checkManifests() {
 }
 
 const basePath = "spec.base"
+
+// isReportedElsewhere reports whether a finding in a user's base needs no warning of its own. Missing scheduling rules show in the
+// survival goal, and kustomize.CheckPitfalls warns about a StatefulSet that mounts no persistent volume at all.
+func (d *Deployment) isReportedElsewhere(c regions.Cluster, f sourcedFinding) bool {
+	if f.source != basePath {
+		return false
+	}
+	return f.Code == regions.CodePlacementWeakened ||
+		f.Code == regions.CodeDataNotOnPVC && slices.ContainsFunc(d.Desired[c.Name], func(set map[string]any) bool {
+			ref := planner.RefOf(set)
+			return ref.Is(f.Kind) && ref.Name == f.Name && !manifest.MountsPersistentVolume(set)
+		})
+}
 
 // isRepeat reports whether two findings are one fault. The StatefulSets of different zones come from one manifest.
 func (d *Deployment) isRepeat(a, b manifest.Finding) bool {

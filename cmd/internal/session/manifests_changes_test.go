@@ -185,10 +185,13 @@ func TestFaultsInScriptsAndConfigMaps(t *testing.T) {
 	const envFrom, dataDir = ", envFrom: [{configMapRef: {name: config}}]", " --data-dir /data/etcd"
 	fromFile := etcdScript("exec etcd --config-file=/etc/etcd/etcd.yaml")
 	for name, test := range map[string]struct{ container, kustomization, code string }{
-		"script":                 {etcdScript(etcdStart + dataDir), "", ""},
-		"directory in a script":  {etcdScript("D=/var/etcd; " + etcdStart + " --data-dir $D"), "", regions.CodeDataNotOnPVC},
-		"unknown directory":      {etcdScript(etcdStart + " --data-dir $(cat /etc/dir)"), "", ""},
-		"no directory, no PVC":   {"command: [sh, -c, '" + etcdStart + "']", "", regions.CodeDataNotOnPVC},
+		"script":                {etcdScript(etcdStart + dataDir), "", ""},
+		"directory in a script": {etcdScript("D=/var/etcd; " + etcdStart + " --data-dir $D"), "", regions.CodeDataNotOnPVC},
+		"unknown directory":     {etcdScript(etcdStart + " --data-dir $(cat /etc/dir)"), "", ""},
+		"no directory, no PVC": {
+			"command: [sh, -c, '" + etcdStart + "']}, {name: other, image: 'a:1', volumeMounts: [{name: data, mountPath: /data}]", "",
+			regions.CodeDataNotOnPVC,
+		},
 		"directory from envFrom": {etcdScript(etcdStart) + envFrom, configMap("ETCD_DATA_DIR=/var/etcd"), regions.CodeDataNotOnPVC},
 		"conflict from envFrom":  {etcdScript(etcdStart+dataDir) + envFrom, configMap("ETCD_DATA_DIR=/data"), regions.CodeFlagAndVariable},
 		"variable unset":         {etcdScript("unset ETCD_DATA_DIR; "+etcdStart+dataDir) + envFrom, configMap("ETCD_DATA_DIR=/data"), ""},

@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -271,5 +272,16 @@ func TestPatchesInHintsWork(t *testing.T) {
 		assert.NilError(t, err, field)
 		assert.Equal(t, len(d.Problems.Warnings()), 0, "%v", d.Problems)
 		assert.Assert(t, planner.SetsDigest(d.Desired) != planner.SetsDigest(plain.Desired), field)
+	}
+}
+
+func TestExamplesAndReleasedTopologiesHaveNoManifestWarnings(t *testing.T) {
+	examples, _ := filepath.Glob("../../../docs/examples/*/topology.yaml")
+	released, _ := filepath.Glob("../cli/testdata/released/*.yaml")
+	assert.Assert(t, len(examples) > 0 && len(released) > 0)
+	for _, file := range slices.Concat(examples, released) {
+		d, err := (&Session{File: file}).Load(t.Context())
+		assert.NilError(t, err)
+		assert.Check(t, len(d.findings) == 0, "%s: %v", file, d.findings)
 	}
 }

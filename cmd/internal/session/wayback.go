@@ -72,6 +72,7 @@ func BackTo(ctx context.Context, s *Session, now *Clusters, way regions.WayBack)
 		w.Given = planner.Input{
 			Again: true, ReadOnly: w.Given.ReadOnly, ExpectNodes: w.Given.ExpectNodes, Rebuilt: w.Given.Rebuilt,
 			LeaveClaims: w.Given.LeaveClaims, AllowRemoval: w.Given.AllowRemoval, PromptsForRemoval: w.Given.PromptsForRemoval,
+			SkipDataVolumeChecks: w.Given.SkipDataVolumeChecks,
 		}
 	})
 }
