@@ -190,7 +190,7 @@ func directoryMoves(running, next *Workload, old, updated directories) []string 
 		for at < min(len(before), len(after))-1 && before[at].sameData(after[at]) {
 			at++
 		}
-		out = append(out, fmt.Sprintf("the %s %s is now on %s, and would be on %s", old.Name, dir, before[at], after[at]))
+		out = append(out, fmt.Sprintf("the %s %s would move from %s to %s", old.Name, dir, before[at], after[at]))
 	}
 	return out
 }

@@ -35,8 +35,8 @@ func (w *Workload) DestructiveFlags() []Finding {
 	effects := w.command.rules.Checks.DestructiveFlags
 	for _, flag := range slices.Sorted(maps.Keys(effects)) {
 		if by, always := w.command.enabled(flag); always {
-			out = append(out, w.finding(regions.CodeDestructiveFlag, flag, "remove it from the manifests and run `quorate apply`; it is "+
-				"meant for a single manual start, not for a pod template", "%s %s", by.source, effects[flag]))
+			out = append(out, w.finding(regions.CodeDestructiveFlag, flag, "remove it from the manifests: it is meant for a single manual "+
+				"start. If replicas already run with it, `quorate apply` then rolls out the removal", "%s %s", by.source, effects[flag]))
 		}
 	}
 	return out

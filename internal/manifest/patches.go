@@ -87,8 +87,8 @@ func (w *Workload) misdirected(patch []operation) []Finding {
 		}
 		skip[index] = true
 		hint := fmt.Sprintf("address the container by name in a strategic merge patch, or use index %d and start the patch with "+
-			"{op: test, path: %s%d/name, value: %s}. If you mean the sidecar, test its name", database, containersPath, database,
-			w.database.Name)
+			"{op: test, path: %s%d/name, value: %s}. To patch the sidecar, start it with a test operation for the sidecar's name",
+			database, containersPath, database, w.database.Name)
 		out = append(out, w.finding(regions.CodePatchTargetsSidecar, op.Path, hint,
 			"the patch of containers/%s/%s changes container %v, not the database container %s", index, field,
 			valueAt(containers[at], "name"), w.database.Name))

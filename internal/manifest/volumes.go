@@ -30,7 +30,7 @@ func (l location) String() string {
 	case l.path == ".":
 		return "the root of " + l.volume
 	}
-	return fmt.Sprintf("directory %s of %s", l.path, l.volume)
+	return fmt.Sprintf("subdirectory %s/ of %s", l.path, l.volume)
 }
 
 // sameData reports whether a pod finds the same files at both locations. Ephemeral storage is empty in every new pod.
@@ -85,12 +85,12 @@ func (w *Workload) locate(c corev1.Container, file string) location {
 	}
 	// The StatefulSet controller replaces a pod volume that has the name of a claim template.
 	if slices.ContainsFunc(regions.VolumesOf(w.set), func(v regions.VolumeTemplate) bool { return v.Name == mount.Name }) {
-		return location{volume: "the PVC of claim template " + mount.Name, path: inVolume, onPVC: true, persistent: true}
+		return location{volume: "PVC " + mount.Name, path: inVolume, onPVC: true, persistent: true}
 	}
 	source := w.podVolume(mount.Name)
 	switch {
 	case source.PersistentVolumeClaim != nil:
-		return location{volume: "PVC " + source.PersistentVolumeClaim.ClaimName, path: inVolume, onPVC: true, persistent: true}
+		return location{volume: "shared PVC " + source.PersistentVolumeClaim.ClaimName, path: inVolume, onPVC: true, persistent: true}
 	case source.HostPath != nil:
 		return location{volume: "the node's file system (hostPath)", path: path.Join(source.HostPath.Path, inVolume), persistent: true}
 	case source.NFS != nil:

@@ -68,13 +68,14 @@ func survivalClaims(steady, updating regions.Failure, guaranteed *planner.Guaran
 		return survive(steady), survive(updating)
 	}
 	claim := func(goal, actual regions.Failure) string {
+		reason := " (the scheduling rules do not guarantee the goal of tolerating a " + string(goal) + " failure)"
 		switch actual {
 		case goal:
 			return survive(goal)
 		case regions.FailureNone:
-			return "may not survive the loss of a node (scheduling rules too weak for goal " + string(goal) + ")"
+			return "may not survive the loss of a node" + reason
 		}
-		return survive(actual) + " (scheduling rules too weak for goal " + string(goal) + ")"
+		return survive(actual) + reason
 	}
 	return claim(steady, guaranteed.Failure), claim(updating, guaranteed.WhileUpdating)
 }
