@@ -18,9 +18,10 @@ func (c deployedFaults) in(s *site) []manifest.Finding {
 	if known {
 		return found
 	}
+	t, cluster := deployedTopology(c.pic, s)
 	for _, p := range s.pools {
 		for _, w := range deployedWorkloads(c.pic, s, p.name) {
-			found = append(found, w.Findings()...)
+			found = append(found, w.Under(t, cluster).Findings()...)
 		}
 	}
 	for _, o := range s.objects {
@@ -30,13 +31,30 @@ func (c deployedFaults) in(s *site) []manifest.Finding {
 	return found
 }
 
-// has reports whether a fault is deployed in a cluster. A new or rebuilt StatefulSet may inherit one that every other cluster has.
+// deployedTopology returns the topology of the latest run, with which the live objects are compared: against the new one, a changed
+// storage.size would make them look overridden already. Without a usable record it returns the new one.
+func deployedTopology(pic *picture, s *site) (*regions.Topology, regions.Cluster) {
+	if latest, found := regions.LatestTopology(pic.answers, pic.Now); found {
+		if t, problems := regions.Parse([]byte(latest.Text), "topology.yaml"); len(problems.Errors()) == 0 {
+			if c, has := t.ClusterByName(s.name); has {
+				return t, c
+			}
+		}
+	}
+	return pic.Topology, s.cluster
+}
+
+// has reports whether a fault is deployed in a cluster. A new or rebuilt StatefulSet may inherit one from its own cluster, or one
+// that every other cluster has.
 func (c deployedFaults) has(s *site, f manifest.Finding) bool {
 	if f.In(c.in(s)) {
 		return true
 	}
 	if f.Kind != "StatefulSet" || len(deployedWorkloads(c.pic, s, f.Name)) > 0 {
 		return false
+	}
+	if slices.ContainsFunc(c.in(s), f.SameFault) {
+		return true
 	}
 	running := slices.DeleteFunc(slices.Clone(c.pic.sites), func(other *site) bool { return len(other.state.Pods) == 0 || other.leaves })
 	lacksFault := func(other *site) bool { return !slices.ContainsFunc(c.in(other), f.SameFault) }
@@ -51,7 +69,11 @@ func deployedWorkloads(pic *picture, s *site, name string) []*manifest.Workload 
 	}
 	var revisions []string
 	var out []*manifest.Workload
-	for ordinal := range max(p.members, p.replicas()) {
+	replicas := max(p.members, p.replicas())
+	if p.live != nil {
+		replicas = max(replicas, 1) // a StatefulSet without replicas has a template too
+	}
+	for ordinal := range replicas {
 		if revision := replicaRevision(p, ordinal); !slices.Contains(revisions, revision) {
 			revisions = append(revisions, revision)
 			if template := revisionTemplate(pic, p, revision); template != nil {

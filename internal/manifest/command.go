@@ -35,7 +35,7 @@ func (w *Workload) readCommand() commandLine {
 	alone := w.pods
 	alone.Spec.Containers = []corev1.Container{w.database}
 	words := slices.Concat(w.database.Command, w.database.Args)
-	line := commandLine{rules: w.profile.Running, script: strings.Join(words, "\n"), env: map[string]string{}}
+	line := commandLine{rules: w.profile.Running, script: strings.Join(words, " "), env: map[string]string{}}
 	start, recognised := alone.Start()
 	if line.recognised = recognised; recognised {
 		line.rules, line.calls = start.Known.Running, start.Calls()
@@ -47,6 +47,7 @@ func (w *Workload) readCommand() commandLine {
 		line.complete = line.complete && !w.missingEnv
 	}
 	line.readEnv(w, start)
+	line.readInlineEnv()
 	if file := line.last(line.rules.ConfigFile); file.found {
 		w.readConfigFile(&line, file.value)
 	}
@@ -86,6 +87,35 @@ func (l *commandLine) readEnv(w *Workload, start startup.Start) {
 	for _, match := range unsetVariables.FindAllStringSubmatch(l.script, -1) {
 		for _, name := range strings.Fields(match[1] + match[2]) {
 			delete(l.env, name)
+		}
+	}
+}
+
+var (
+	commandSeparator = regexp.MustCompile(`[;&|\n]`)
+	assignment       = regexp.MustCompile(`^([A-Za-z_]\w*)=(.*)$`)
+)
+
+// readInlineEnv adds the variables in front of the database's program, as in `A=b exec program` or `env A=b program`.
+func (l *commandLine) readInlineEnv() {
+	if l.rules.Start == "" || !strings.Contains(l.script, "=") {
+		return
+	}
+	starts := regexp.MustCompile(l.rules.Start)
+	for _, command := range commandSeparator.Split(strings.ReplaceAll(l.script, "\\\n", " "), -1) {
+		words, inline := strings.Fields(command), map[string]string{}
+		for i, word := range words {
+			switch match := assignment.FindStringSubmatch(word); {
+			case match != nil:
+				inline[match[1]] = strings.Trim(match[2], `"'`)
+			case len(inline) == 0, word == "exec":
+			case starts.MatchString(strings.Join(words[i:min(i+2, len(words))], " ")):
+				if maps.Copy(l.env, inline); !l.recognised {
+					l.calls = []startup.Command{words[i:]}
+				}
+			default:
+				clear(inline) // they belong to another program
+			}
 		}
 	}
 }
@@ -136,6 +166,9 @@ func (l commandLine) flagsIn(call startup.Command, flag string) []setting {
 	var out []setting
 	for i, word := range call {
 		name, value, joined := strings.Cut(word, "=")
+		if short := len(flag) == 2; short && len(name) > 2 && strings.HasPrefix(word, flag) { // as in -s/mnt/data
+			name, value, joined = flag, word[2:], true
+		}
 		if flag == "" || name != flag && "-"+name != flag {
 			continue
 		}

@@ -24,6 +24,8 @@ type directories struct {
 	paths []string // absolute, if resolved
 	// resolved is false if there may be other paths, or one of them is known only to a running pod.
 	resolved bool
+	// isDefault: no setting that is known here names a path.
+	isDefault bool
 }
 
 // dataDirectories returns an entry for every directory that the topology's profile declares.
@@ -32,9 +34,9 @@ func (w *Workload) dataDirectories() []directories {
 	for _, rule := range w.profile.Running.Checks.Directories {
 		d := directories{Directory: rule, paths: w.command.pathsOf(rule), resolved: true}
 		if len(d.paths) == 0 {
-			d.resolved = w.command.complete && !rule.Required
-			if w.command.complete && rule.Default != "" {
-				d.paths, d.resolved = []string{rule.Default}, true
+			d.resolved = w.command.complete
+			if d.isDefault = true; w.command.recognised && rule.Default != "" {
+				d.paths = []string{w.command.withFlagValues(rule.Default)}
 			}
 		}
 		for i, p := range d.paths {
@@ -53,14 +55,28 @@ func isResolved(dir string) bool {
 	return dir == inMemory || path.IsAbs(dir) && !strings.Contains(dir, "$")
 }
 
-var changesDirectory = regexp.MustCompile(`(^|[\s;&(])cd\s`)
+var flagReference = regexp.MustCompile(`\{(--[-\w]+)=([^}]*)\}`)
+
+// withFlagValues replaces each {--flag=default} by the flag's value.
+func (l commandLine) withFlagValues(text string) string {
+	return flagReference.ReplaceAllStringFunc(text, func(reference string) string {
+		match := flagReference.FindStringSubmatch(reference)
+		return cmp.Or(l.last(match[1]).value, match[2])
+	})
+}
+
+var changesDirectory = regexp.MustCompile(`(?:^|[\s;&(])cd\s+"?([^\s;&|)"]*)`)
 
 // workingDir returns the directory in which the database starts; empty: not known.
 func (w *Workload) workingDir() string {
-	if changesDirectory.MatchString(w.command.script) {
-		return ""
+	dir := cmp.Or(w.database.WorkingDir, w.profile.Running.Checks.WorkingDir)
+	for _, match := range changesDirectory.FindAllStringSubmatch(w.command.script, -1) {
+		if path.IsAbs(match[1]) || strings.HasPrefix(match[1], "$") {
+			dir = ""
+		}
+		dir = path.Join(dir, match[1])
 	}
-	return cmp.Or(w.database.WorkingDir, w.profile.Running.Checks.WorkingDir)
+	return dir
 }
 
 // pathsOf returns the paths that flags or variables give for a directory, as they are written.
@@ -122,10 +138,14 @@ func (w *Workload) DataNotOnPVC() []Finding {
 		for _, dir := range slices.DeleteFunc(slices.Clone(d.paths), func(dir string) bool { return !isResolved(dir) }) {
 			all := w.locations(d, dir)
 			at := slices.IndexFunc(all, func(l location) bool { return !l.onPVC })
+			mount, _, _ := w.mountOf(w.database, dir)
 			switch {
 			case dir == inMemory:
 				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "give it a path on a PVC",
 					"a %s (%s) is in memory, so a restart loses its data", d.Name, d.Flags[0]))
+			case at < 0 && mount.ReadOnly:
+				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "remove readOnly from the mount",
+					"the %s %s of container %s is mounted read-only", d.Name, dir, w.database.Name))
 			case at >= 0:
 				shown := path.Join(dir, slices.Concat([]string{""}, d.Contains)[at])
 				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, hint,
@@ -133,7 +153,7 @@ func (w *Workload) DataNotOnPVC() []Finding {
 			}
 		}
 		mountsPVC := slices.ContainsFunc(w.pvcMounts(), func(m pvcMount) bool { return m.container == w.database.Name })
-		if d.Required && !d.resolved && !mountsPVC && w.database.Name != "" {
+		if d.Required && !slices.ContainsFunc(d.paths, isResolved) && !mountsPVC && w.database.Name != "" {
 			out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name, "mount a PVC where the database writes",
 				"container %s mounts no PVC, so its %s cannot be on one", w.database.Name, d.Name))
 		}
@@ -149,16 +169,14 @@ func DataMoves(running, next *Workload) []string {
 	var out []string
 	for i, old := range before {
 		updated := after[i]
+		compareMounts = compareMounts || (old.Required || len(old.paths) > 0) && !(old.resolved && updated.resolved)
+		unresolved := func(dir string) bool { return !isResolved(dir) }
+		dropped := func(dir string) bool { return !slices.Contains(updated.paths, dir) }
 		switch {
-		case old.resolved && updated.resolved:
+		case old.isDefault && len(running.MissingConfigMaps()) > 0: // the running path may be in a ConfigMap that cannot be read
+		case !slices.ContainsFunc(slices.Concat(old.paths, updated.paths), unresolved):
 			out = append(out, directoryMoves(running, next, old, updated)...)
-		case len(old.paths) > 0 && len(updated.paths) > 0 && slices.ContainsFunc(old.paths, func(dir string) bool {
-			return !slices.Contains(updated.paths, dir)
-		}), running.command.complete && next.command.complete && !old.Additive && len(old.paths) != len(updated.paths):
-			out = append(out, fmt.Sprintf("the %s would change from %s to %s", old.Name, old, updated))
-		case len(old.paths) > 0 || old.Required:
-			compareMounts = true
-		case len(updated.paths) > 0 && !old.Additive && !slices.Equal(old.paths, updated.paths):
+		case slices.ContainsFunc(old.paths, dropped), !old.Additive && len(old.paths) != len(updated.paths):
 			out = append(out, fmt.Sprintf("the %s would change from %s to %s", old.Name, old, updated))
 		}
 	}

@@ -29,7 +29,8 @@ func TestEnumValuesMatchTheAPIModule(t *testing.T) {
 			sources[typ.PkgPath()] = string(text)
 		}
 		var constants []string
-		for _, match := range regexp.MustCompile(`(?m)^\s+\w+ +`+typ.Name()+` += "(\w+)"`).FindAllStringSubmatch(sources[typ.PkgPath()], -1) {
+		for _, match := range regexp.MustCompile(`(?m)^\s+\w+ +`+typ.Name()+` += "(\w+)"`).FindAllStringSubmatch(sources[typ.PkgPath()],
+			-1) {
 			constants = append(constants, match[1])
 		}
 		slices.Sort(constants)

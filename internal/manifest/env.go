@@ -50,27 +50,37 @@ func (w *Workload) resolveEnv(c corev1.Container) (resolved corev1.Container, mi
 	return c, missing
 }
 
-// MissingConfigMaps returns the names of the ConfigMaps that configure the database and are not among the workload's objects.
+// MissingConfigMaps returns the names of the ConfigMaps that configure the database or a subPathExpr, and are not among the workload's
+// objects.
 func (w *Workload) MissingConfigMaps() []string {
-	container, _ := w.findDatabase()
 	var names []string
-	for _, from := range container.EnvFrom {
-		if from.ConfigMapRef != nil {
-			names = append(names, from.ConfigMapRef.Name)
-		}
-	}
-	for _, e := range container.Env {
-		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
-			names = append(names, e.ValueFrom.ConfigMapKeyRef.Name)
+	for _, c := range w.allContainers() {
+		expandsSubPath := slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.SubPathExpr != "" })
+		if expandsSubPath || c.Name == w.database.Name && w.command.rules.Start != "" {
+			names = append(names, configMapsInEnv(c)...)
 		}
 	}
 	if name, _ := w.configMapFile(w.command.configFile); name != "" {
 		names = append(names, name)
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
-		return w.command.rules.Start == "" || name == regions.MemberListName(w.topology.Metadata.Name) ||
-			findObject(w.objects, "ConfigMap", name) != nil
+		return name == regions.MemberListName(w.topology.Metadata.Name) || findObject(w.objects, "ConfigMap", name) != nil
 	})
+}
+
+func configMapsInEnv(c corev1.Container) []string {
+	var names []string
+	for _, from := range c.EnvFrom {
+		if from.ConfigMapRef != nil {
+			names = append(names, from.ConfigMapRef.Name)
+		}
+	}
+	for _, e := range c.Env {
+		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
+			names = append(names, e.ValueFrom.ConfigMapKeyRef.Name)
+		}
+	}
+	return names
 }
 
 var (

@@ -13,10 +13,14 @@ import (
 )
 
 // scheduling is a pod template, read for the rules that the scheduler must obey.
-type scheduling struct{ corev1.PodTemplateSpec }
+type scheduling struct {
+	corev1.PodTemplateSpec
+	namespace string
+}
 
 func schedulingOf(set map[string]any) scheduling {
 	var s scheduling
+	s.namespace, _ = mapAt(set, "metadata")["namespace"].(string)
 	template := mapAt(set, "spec", "template")
 	// Only the fields that matter are converted, since plans do this often. A value of the wrong type fails the build.
 	spec := map[string]any{}
@@ -38,7 +42,8 @@ func (s scheduling) repels(key string) bool {
 	a := s.Spec.Affinity
 	return a != nil && a.PodAntiAffinity != nil && slices.ContainsFunc(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
 		func(term corev1.PodAffinityTerm) bool {
-			return term.TopologyKey == key && s.selectsOwnPods(term.LabelSelector)
+			ownNamespace := len(term.Namespaces) == 0 || slices.Contains(term.Namespaces, s.namespace) || term.NamespaceSelector != nil
+			return term.TopologyKey == key && ownNamespace && s.selectsOwnPods(term.LabelSelector)
 		})
 }
 

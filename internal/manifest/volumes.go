@@ -65,6 +65,7 @@ func (w *Workload) mountOf(c corev1.Container, file string) (mount corev1.Volume
 	}
 	subPath := mount.SubPath
 	if mount.SubPathExpr != "" {
+		c, _ = w.resolveEnv(c)
 		subPath = w.pods.Expand(c, mount.SubPathExpr)[0]
 	}
 	return mount, path.Join(".", subPath, strings.TrimPrefix(file, mount.MountPath)), found
@@ -149,6 +150,11 @@ func mountChanges(running, next *Workload) []string {
 	var out []string
 	nextMounts := next.pvcMounts()
 	unchanged := slices.DeleteFunc(running.pvcMounts(), func(m pvcMount) bool { return !slices.Contains(nextMounts, m) })
+	isNew := func(name string) bool {
+		_, existed := containerNamed(running.allContainers(), name)
+		return !existed
+	}
+	addsContainer := slices.ContainsFunc(next.allContainers(), func(c corev1.Container) bool { return isNew(c.Name) })
 	for _, old := range running.allContainers() {
 		updated, kept := containerNamed(next.allContainers(), old.Name)
 		var seen []string
@@ -158,8 +164,12 @@ func mountChanges(running, next *Workload) []string {
 				continue
 			}
 			seen = append(seen, m.MountPath)
-			renamed := slices.ContainsFunc(nextMounts, func(n pvcMount) bool { return n.path == m.MountPath && n.location == before })
-			sidecar := slices.ContainsFunc(unchanged, func(u pvcMount) bool { return u.volume == before.volume })
+			renamed := slices.ContainsFunc(nextMounts, func(n pvcMount) bool {
+				return isNew(n.container) && n.path == m.MountPath &&
+					n.location == before
+			})
+			// A sidecar may be removed. If a container is added as well, this one may be the database under another name.
+			sidecar := !addsContainer && slices.ContainsFunc(unchanged, func(u pvcMount) bool { return u.volume == before.volume })
 			switch {
 			case kept:
 				out = append(out, fmt.Sprintf("%s in container %s would change from %s to %s", m.MountPath, old.Name, before, after))

@@ -40,6 +40,11 @@ func NewWorkload(t *regions.Topology, c regions.Cluster, set map[string]any, obj
 	return w
 }
 
+// Under returns the same StatefulSet, to be compared with another topology.
+func (w *Workload) Under(t *regions.Topology, c regions.Cluster) *Workload {
+	return NewWorkload(t, c, w.set, w.objects)
+}
+
 // findDatabase returns the container that the topology or the profile names, or else the one that starts a known database.
 func (w *Workload) findDatabase() (corev1.Container, bool) {
 	containers := w.pods.Spec.Containers
@@ -101,7 +106,9 @@ func (w *Workload) storageOverrides() []Finding {
 	if size := volumes[at].Size; regions.Bytes(size) != regions.Bytes(want.Size) {
 		out = append(out, override("size", "size "+cmp.Or(size, "(unset)"), want.Size))
 	}
-	if class := volumes[at].Class; class != want.ClassName {
+	annotation := fmt.Sprintf("spec/volumeClaimTemplates/%d/metadata/annotations/volume.beta.kubernetes.io~1storage-class", at)
+	annotated, _ := valueAt(w.set, annotation).(string) // it takes precedence over storageClassName
+	if class := cmp.Or(annotated, volumes[at].Class); class != want.ClassName {
 		out = append(out, override("className", "StorageClass "+cmp.Or(class, "(cluster default)"), want.ClassName))
 	}
 	return out

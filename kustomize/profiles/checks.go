@@ -30,7 +30,8 @@ type Directory struct {
 	// Flags set it, the usual one first. Variable does too, if its name does not follow from Running.VariablePrefix.
 	Flags    []string `yaml:"flags"`
 	Variable string   `yaml:"variable"`
-	// Required: the directory exists even if nothing sets it. Default is its path then; empty: not known.
+	// Required: the directory exists even if nothing sets it. Default is its path then, in which {--flag=default} stands
+	// for the value of another flag.
 	Required bool   `yaml:"required"`
 	Default  string `yaml:"default"`
 	// Additive: every occurrence adds a directory, and adding one moves no data. Otherwise the last occurrence counts.

@@ -120,6 +120,7 @@ func (r *run) execute(ctx context.Context, in planner.Input, plan *planner.Plan)
 	r.approve(in.Topology.Spec.Rollout.Approve, r.id)
 	work := r.work(in)
 	work.Topology, work.TopologyText = atAnyTime(in.Topology), onRecord(in.Topology)
+	work.By.Topology = regions.TopologyID(work.TopologyText)
 	ctx, r.cancel = context.WithCancel(ctx)
 	defer r.cancel()
 	var err error

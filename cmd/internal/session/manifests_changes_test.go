@@ -1,6 +1,7 @@
 package session
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -193,10 +194,17 @@ func TestFaultsInScriptsAndConfigMaps(t *testing.T) {
 			regions.CodeDataNotOnPVC,
 		},
 		"directory from envFrom": {etcdScript(etcdStart) + envFrom, configMap("ETCD_DATA_DIR=/var/etcd"), regions.CodeDataNotOnPVC},
-		"conflict from envFrom":  {etcdScript(etcdStart+dataDir) + envFrom, configMap("ETCD_DATA_DIR=/data"), regions.CodeFlagAndVariable},
-		"variable unset":         {etcdScript("unset ETCD_DATA_DIR; "+etcdStart+dataDir) + envFrom, configMap("ETCD_DATA_DIR=/data"), ""},
-		"variable not exported":  {etcdScript("ETCD_DATA_DIR=/data; " + etcdStart + " --data-dir $ETCD_DATA_DIR"), "", ""},
-		"variable exported":      {etcdScript("export ETCD_DATA_DIR=/data; " + etcdStart + dataDir), "", regions.CodeFlagAndVariable},
+		"conflict from envFrom": {etcdScript(etcdStart+dataDir) + envFrom, configMap("ETCD_DATA_DIR=/data"),
+			regions.CodeFlagAndVariable},
+		"variable unset": {etcdScript("unset ETCD_DATA_DIR; "+etcdStart+dataDir) + envFrom,
+			configMap("ETCD_DATA_DIR=/data"), ""},
+		"variable not exported":       {etcdScript("ETCD_DATA_DIR=/data; " + etcdStart + " --data-dir $ETCD_DATA_DIR"), "", ""},
+		"variable exported":           {etcdScript("export ETCD_DATA_DIR=/data; " + etcdStart + dataDir), "", regions.CodeFlagAndVariable},
+		"inline variable":             {etcdScript("ETCD_FORCE_NEW_CLUSTER=true " + etcdStart + dataDir), "", regions.CodeDestructiveFlag},
+		"env command":                 {etcdScript("exec env ETCD_FORCE_NEW_CLUSTER=1 etcd" + dataDir), "", regions.CodeDestructiveFlag},
+		"variable of another program": {etcdScript("ETCD_DATA_DIR=/x prepare; " + etcdStart + dataDir), "", ""},
+		"default directory":           {etcdScript(etcdStart) + ", workingDir: /tmp", "", regions.CodeDataNotOnPVC},
+		"default directory after cd":  {etcdScript("cd /data && "+etcdStart) + ", workingDir: /tmp", "", ""},
 		"flag in one branch": {
 			etcdScript("if [ -f /data/recover ]; then " + etcdStart + dataDir + " --force-new-cluster; fi; " + etcdStart + dataDir), "",
 			regions.CodeUnsafeFlag,
@@ -228,4 +236,54 @@ func TestDataDirectoryInAConfigMap(t *testing.T) {
 		assert.Equal(t, len(planner.ConfigMapsToRead(in)["c"]) == 1, options == "")
 		assertRefusals(t, planner.Build(clusters.Observe(with(`ETCD_DATA_DIR=/data/etcd", "ETCD_LOG_LEVEL=warn`).Wanted())))
 	}
+}
+
+// A source of settings that cannot be read does not hide a change in those that can.
+func TestDataMovesNextToUnknownSettings(t *testing.T) {
+	const secret, dataDir = ", envFrom: [{secretRef: {name: external}}]", " --data-dir /data/etcd"
+	const store = "volumeMounts: [{name: data, mountPath: /cockroach/cockroach-data}], command: [sh, -c, '%s']"
+	const start = "exec /cockroach/cockroach start --advertise-host $(hostname -f) $EXTRA"
+	const initial = "}], initContainers: [{name: init, image: 'init:1', volumeMounts: [{name: data, mountPath: /data}]"
+	const byVariable = "volumeMounts: [{name: data, mountPath: /data, subPathExpr: $(DIR)}], envFrom: [{configMapRef: {name: config}}]"
+	etcd := func(script string) *Deployment { return ownBase(t, "etcd", etcdScript(etcdStart+script)+secret, "") }
+	crdb := func(script string) *Deployment { return ownBase(t, "cockroachdb", fmt.Sprintf(store, script), "") }
+	renamed := func(mount string) *Deployment {
+		patch := `patches: [{target: {kind: StatefulSet}, patch: "- {op: replace, path: ` + container0 + `/name, value: server}"}]`
+		return ownBase(t, "generic", "volumeMounts: ["+mount+"]"+initial, patch)
+	}
+	generic := ownBase(t, "generic", "volumeMounts: [{name: data, mountPath: /data}]"+initial, "")
+	for name, test := range map[string]struct {
+		before, after *Deployment
+		moves         bool
+	}{
+		"WAL flag removed":       {etcd(dataDir + " --wal-dir /data/wal"), etcd(dataDir), true},
+		"data flag removed":      {etcd(dataDir), etcd(""), true},
+		"unreadable file":        {etcd(dataDir), etcd(dataDir + " --config-file /unknown.yaml"), true},
+		"default follows name":   {etcd(" --name a$HOSTNAME"), etcd(" --name b$HOSTNAME"), true},
+		"another flag":           {etcd(dataDir), etcd(dataDir + " --log-level warn"), false},
+		"default store replaced": {crdb(start), crdb(start + " --store /cockroach/cockroach-data/new"), true},
+		"cd to the same place":   {crdb(start), crdb("cd /cockroach && " + start), false},
+		"renamed":                {generic, renamed("{name: data, mountPath: /data}"), false},
+		"renamed with a subPath": {generic, renamed("{name: data, mountPath: /data, subPath: db}"), true},
+		"subPathExpr": {
+			ownBase(t, "generic", byVariable, configMap("DIR=a")), ownBase(t, "generic", byVariable, configMap("DIR=b")), true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan := planner.Build(simulateDeployed(t, test.before).Observe(test.after.Wanted()))
+			assert.Equal(t, strings.Join(refusalCodes(plan), ","), map[bool]string{true: codeDataMoved}[test.moves], "%v", plan.Refusals)
+		})
+	}
+}
+
+func TestStorageOverrideAndChangesOfTheTopology(t *testing.T) {
+	size := addAt("/spec/volumeClaimTemplates/0/spec/resources/requests/storage", "150Gi")
+	clusters := simulateDeployed(t, mustBuild(t, withPatches("etcd")))
+	both := strings.Replace(withPatches("etcd", size), "100Gi", "200Gi", 1)
+	assertRefusals(t, planner.Build(clusters.Observe(mustBuild(t, both).Wanted())), regions.CodeStorageOverridden)
+
+	// With one replica in three zones, two StatefulSets of the patched cluster have none.
+	perZone := strings.Replace(withPatches("etcd"), "name: one,", "name: one, patches: [{target: {kind: StatefulSet}, path: p.yaml}],", 1)
+	deployed := mustBuild(t, perZone+"  locality: {zone: statefulSetPerZone}\n", "p.yaml", size)
+	assertRefusals(t, planner.Build(simulateDeployed(t, deployed).Observe(deployed.Wanted())))
 }

@@ -101,6 +101,8 @@ func dataCases() []manifestCase {
 		{"only a string prefix", "etcd", one(addAt(container0+"/volumeMounts/0/mountPath", "/var/lib/etcd/dat")), code, false},
 		{"second store", crdb, one(addArg("--store=path=/mnt/two,attrs=ssd")), code, false},
 		{"second store, short flag", crdb, one(addArg("-s") + addArg("/mnt/two")), code, false},
+		{"second store, attached value", crdb, one(addArg("-s/mnt/two")), code, false},
+		{"read-only mount", crdb, one(addAt(container0+"/volumeMounts/0/readOnly", "true")), code, false},
 		{"relative store", crdb, one(addArg("--store=two")), code, false},
 		{"store in memory", crdb, one(addArg("--store=type=mem,size=1GiB")), code, false},
 		{"WAL failover", crdb, one(mountEmptyDir("/wal") + addArg("--wal-failover=path=/wal")), code, false},
@@ -153,6 +155,11 @@ func topologyCases() []manifestCase {
 	return []manifestCase{
 		crdb("replaced claim template", claimTemplate("resources: {requests: {storage: 10Gi}}"), storage),
 		crdb("another class", addAt("/spec/volumeClaimTemplates/0/spec/storageClassName", "slow"), storage),
+		crdb("class by annotation",
+			addAt("/spec/volumeClaimTemplates/0/metadata/annotations", "{volume.beta.kubernetes.io/storage-class: slow}"), storage),
+		{"anti-affinity in another namespace", "etcd", []string{addAt(
+			podSpec+"/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution/0/namespaces", "[other]",
+		)}, placement, true},
 		crdb("equal size", claimTemplate("storageClassName: fast, resources: {requests: {storage: 102400Mi}}"), ""),
 		crdb("label on the claim", addAt("/spec/volumeClaimTemplates/0/metadata/labels", "{backup: daily}"), ""),
 		// With a zone each, three replicas cannot share a node.

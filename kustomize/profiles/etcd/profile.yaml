@@ -156,8 +156,7 @@ running:
   checks:
     dataVolume: datadir
     directories:
-      # The default is named after the member and relative to a working directory that differs between images.
-      - {name: data directory, flags: [--data-dir], required: true, contains: [member/snap, member/wal]}
+      - {name: data directory, flags: [--data-dir], required: true, default: "{--name=default}.etcd", contains: [member/snap, member/wal]}
       - {name: WAL directory, flags: [--wal-dir]}
     # Tried with v3.7.3: restarting one of three members with this flag shut down the other two.
     destructiveFlags:
