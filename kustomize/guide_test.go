@@ -16,7 +16,7 @@ import (
 
 // The topologies of the guide on what clusters need do what it says: their overlays are built, with all that quorate checks.
 func TestGuideOfWhatClustersNeed(t *testing.T) {
-	guide, err := os.ReadFile("../docs/guides/your-clusters.md")
+	guide, err := os.ReadFile("../docs/guides/customizing.md")
 	assert.NilError(t, err)
 	beside := fstest.MapFS{
 		"components/metrics/kustomization.yaml": plain("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +

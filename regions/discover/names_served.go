@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// coreDNS is the version of the forwarder that docs/guides/names-in-the-clusters.md names.
+// coreDNS is the version of the forwarder that docs/guides/dns.md names.
 const coreDNS = "v1.15.0"
 
 // images are those of the name server inside the clusters.

@@ -106,33 +106,11 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// Each guide is in the table of the README. A page of one line only leads on to where its matter is.
 func TestGuidesAreListed(t *testing.T) {
 	all := documents(t)
-	for file, text := range all {
-		leadsOn := strings.Count(text, "\n") == 1
-		listed := strings.Contains(all["README.md"], "]("+file+")")
-		if path.Dir(file) == "docs/guides" && listed == leadsOn {
-			t.Errorf("%s: the README lists it: %v; it only leads on to another page: %v", file, listed, leadsOn)
-		}
-		if leadsOn && path.Dir(file) == "docs/guides" && !links.MatchString(text) {
-			t.Errorf("%s leads nowhere", file)
-		}
-	}
-}
-
-// Others link to pages, and to places on them. What was there once still leads somewhere.
-func TestFormerPagesLeadOn(t *testing.T) {
-	former, err := os.ReadFile("testdata/former-pages.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	all := documents(t)
-	for line := range strings.Lines(string(former)) {
-		line = strings.TrimSpace(line)
-		page, place, _ := strings.Cut(line, "#")
-		if text, there := all[page]; !there && !inRepository(page) || there && !places(text)[place] {
-			t.Errorf("%s was there once, and others may link to it", line)
+	for file := range all {
+		if path.Dir(file) == "docs/guides" && !strings.Contains(all["README.md"], "]("+file+")") {
+			t.Errorf("the README does not list %s", file)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestGuideOnAServer(t *testing.T) {
 	t.Parallel()
 	const name = "guided"
 	b := newBank(t, sandbox(t, "gate-on"), name)
-	guide, err := os.ReadFile("../../../docs/guides/your-clusters.md")
+	guide, err := os.ReadFile("../../../docs/guides/customizing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
