@@ -82,7 +82,7 @@ func adoptCommand(a *app) *cobra.Command {
 		"needed before anything can run")
 	flags.StringVar(&o.options.Model, "model", "", "how a database that quorate does not know survives failures: none, or `quorum-group` "+
 		"if all replicas vote in one group")
-	flags.StringArrayVar(&o.takeFrom, "take-from", nil, "take over the fields of this field `manager` too, in addition to those of "+
+	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "take over the fields of this field `manager` too, in addition to those of "+
 		"kubectl and Helm")
 	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "the `directory` for topology.yaml and base")
 	o.addFlags(cmd)

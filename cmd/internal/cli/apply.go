@@ -19,7 +19,7 @@ func applyCommand(a *app) *cobra.Command {
 	var how consent
 	var unchecked bool
 	cmd := &cobra.Command{
-		Use: "apply [FILE]", SuggestFor: []string{"create", "deploy", "install", "rollout", "up", "update", "upgrade"},
+		Use: "apply [FILE]", SuggestFor: []string{"create", "up"},
 		Short: "Show the plan, ask, and run it; or run a saved plan",
 		Long: "apply shows the plan, asks for approval on a terminal (elsewhere pass --auto-approve), and runs it.\n" +
 			"Before an installation it checks whether the clusters can run the deployment, as `quorate preflight` does.\n" +

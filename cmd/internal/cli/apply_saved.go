@@ -27,7 +27,7 @@ func (e stalePlan) Error() string {
 }
 
 // checkOverrides checks that the command line repeats what a saved plan does in spite of a guard, and makes the session follow
-// the plan. An --again that the plan does not have has no effect and is accepted.
+// the plan. A --reapply that the plan does not have has no effect and is accepted.
 func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	if len(a.wishes.Without) > 0 {
 		return failure.Advise(failure.Invalid(errors.New("--without has no effect on a saved plan, which needs every region's say")),
@@ -37,14 +37,14 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 		return err
 	}
 	given := &a.session.Given
-	said := planner.Basis{
+	said := overrideFlags(planner.Basis{
 		ForceManagers: given.ForceManagers, Again: given.Again && saved.Again, NewCA: given.NewCA, ExpectNodes: given.ExpectNodes,
 		Rebuilt: given.Rebuilt, LoseDisk: given.LoseDisk, LeaveClaims: given.LeaveClaims, NewDisks: given.NewDisks,
 		RestartToGrow: given.RestartToGrow, GitOpsSuspended: given.GitOpsSuspended, SkipDataVolumeChecks: given.SkipDataVolumeChecks,
-	}.Overrides()
-	all := saved.Overrides()
+	})
+	all := overrideFlags(saved)
 	saved.AllowRemoval = nil // the planner checks that flag, because an approved removal resumes without it
-	wanted := saved.Overrides()
+	wanted := overrideFlags(saved)
 	isIn := func(list []string) func(string) bool {
 		return func(flag string) bool { return slices.Contains(list, flag) }
 	}

@@ -19,7 +19,7 @@ func destroyCommand(a *app) *cobra.Command {
 	var how consent
 	var data string
 	cmd := &cobra.Command{
-		Use: "destroy", SuggestFor: []string{"delete", "uninstall"},
+		Use:   "destroy",
 		Short: "Take a deployment out of its clusters, with or without its data",
 		Long: "destroy ends the replicas in all clusters and deletes what quorate made there. The volumes stay, and so do the record\n" +
 			"and the certificates: the next `quorate apply` brings the same database back.\n\n" +

@@ -46,8 +46,8 @@ func dnsPlanCommand(a *app) *cobra.Command {
 func zoneFlags(cmd *cobra.Command, o *dns.Options) {
 	cmd.Flags().BoolVar(&o.LiftDeleteCap, "allow-deletes", false, fmt.Sprintf("allow the deletion of more than %d %% of the names of a "+
 		"cluster", dns.DeleteCapPercent))
-	cmd.Flags().StringArrayVar(&o.TakeOver, "take-over", nil, "overwrite the records that someone else has at this `name` (repeatable)")
-	cmd.Flags().StringArrayVar(&o.Forget, "forget", nil, "delete the names of this `place`: a region, cluster or pool that was removed "+
+	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite the records that someone else has at this `name` (repeatable)")
+	cmd.Flags().StringArrayVar(&o.Forget, "prune", nil, "delete the names of this `place`: a region, cluster or pool that was removed "+
 		"from the topology, or a former zone (repeatable)")
 }
 

@@ -49,7 +49,7 @@ func dnsSyncCommand(a *app) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&o.alone, "no-lease", false, "write without a Lease: for a standby elsewhere, or if only one process runs")
-	flags.StringVar(&o.home, "home", "", "the `cluster` whose Lease decides who writes (default: the first one in rollout order)")
+	flags.StringVar(&o.home, "lease-cluster", "", "the `cluster` whose Lease decides who writes (default: the first one in rollout order)")
 	flags.StringVar(&o.health, "health", "", "`host:port` to answer /livez, /readyz and /metrics on (default: nowhere)")
 	zoneFlags(cmd, &o.zones)
 	dryRunFlag(cmd, a)

@@ -59,7 +59,7 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 	known := []string{"drill"}
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !slices.Contains(asked(), f.Name) {
-			known = append(known, f.Name)
+			known = append(known, drillField(f.Name))
 		}
 	})
 	var problems *multierror.Error
@@ -68,11 +68,13 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 		value := fields[key]
 		var err error
 		switch {
+		case drillField(key) != key && slices.Contains(known, drillField(key)):
+			err = fmt.Errorf("unknown field %q: in a drill file, --%s is set by the field %q", key, key, drillField(key))
 		case !slices.Contains(known, key):
 			err = fmt.Errorf("there is no %q: %s", key, regions.Suggest(key, known))
 		case key == "drill":
 			name = value.Value
-		case !flags.Changed(key):
+		case !flags.Changed(drillFlag(key)):
 			err = setFlag(flags, key, value)
 		}
 		if err != nil {
@@ -85,18 +87,18 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 	return name, problems.ErrorOrNil()
 }
 
-// setFlag sets a flag to a value, or to each value of a list if it may be repeated.
+// setFlag sets the flag of a field to a value, or to each value of a list if it may be repeated.
 func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
-	values := []*yaml.Node{&value}
-	if _, repeats := flags.Lookup(name).Value.(pflag.SliceValue); repeats && value.Kind == yaml.SequenceNode {
+	flag, values := flags.Lookup(drillFlag(name)), []*yaml.Node{&value}
+	if _, repeats := flag.Value.(pflag.SliceValue); repeats && value.Kind == yaml.SequenceNode {
 		values = value.Content
 	}
 	for _, v := range values {
 		if v.Kind != yaml.ScalarNode {
 			return fmt.Errorf("%s takes one value", name)
 		}
-		if err := flags.Set(name, v.Value); err != nil {
-			return fmt.Errorf("%s: %q is no right value: %s", name, v.Value, rightValue(flags.Lookup(name), v.Value))
+		if err := flags.Set(flag.Name, v.Value); err != nil {
+			return fmt.Errorf("%s: %q is no right value: %s", name, v.Value, rightValue(flag, v.Value))
 		}
 	}
 	return nil

@@ -111,14 +111,14 @@ func drillRunCommand(a *app) *cobra.Command {
 func (o *drillOptions) flags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.lose, "lose", "", "`what` is lost: the name of a region or a zone, or a replica as in use1/bank-0 (needed)")
-	flags.DurationVar(&o.lasts, "lasts", 5*time.Minute, "how long it lasts, other than replica-loss")
-	flags.DurationVar(&o.watch, "watch", time.Minute, "how long everything is watched before, and once it is whole again")
-	flags.DurationVar(&o.recovers, "recover", time.Minute, "how long after the loss everybody has to get answers again")
-	flags.StringArrayVar(&o.asks, "ask", nil, "ask this `address` too, from this machine: http://…, https://…, tcp://host:port, "+
+	flags.DurationVar(&o.lasts, "duration", 5*time.Minute, "how long it lasts, other than replica-loss")
+	flags.DurationVar(&o.watch, "observe", time.Minute, "how long everything is watched before, and once it is whole again")
+	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "how long after the loss everybody has to get answers again")
+	flags.StringArrayVar(&o.asks, "probe", nil, "ask this `address` too, from this machine: http://…, https://…, tcp://host:port, "+
 		"dns://server/name or exec:command; pod:command is run in a replica of each region that stays (repeatable)")
-	flags.IntVar(&o.most, "at-most", 0, "refuse a drill that strikes more than `N` replicas; 0: any number")
+	flags.IntVar(&o.most, "max-replicas", 0, "refuse a drill that strikes more than `N` replicas; 0: any number")
 	flags.BoolVar(&o.writes, "write", false, "write to the database too, and count acknowledged writes that are gone at the end")
-	flags.IntVar(&o.writesLost, "writes-lost", 0, "how many acknowledged writes may be gone")
+	flags.IntVar(&o.writesLost, "max-lost-writes", 0, "how many acknowledged writes may be gone")
 	flags.BoolVar(&o.unavailable, "expect-unavailable", false, "go on where the database is not expected to survive it")
 }
 

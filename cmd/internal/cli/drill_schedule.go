@@ -58,9 +58,9 @@ func drillFields(flags *pflag.FlagSet, name string) map[string]any {
 		if !f.Changed || slices.Contains(append(asked(), "cron", "time-zone", "name", "image", "namespace"), f.Name) {
 			return
 		}
-		out[f.Name] = f.Value.String()
+		out[drillField(f.Name)] = f.Value.String()
 		if list, ok := f.Value.(pflag.SliceValue); ok {
-			out[f.Name] = list.GetSlice()
+			out[drillField(f.Name)] = list.GetSlice()
 		}
 	})
 	return out

@@ -30,6 +30,9 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 		cmd.SuggestionsMinimumDistance = 2 // cobra sets this only when it searches itself
 	}
 	near := cmd.SuggestionsFor(strings.Join(args[:min(2, len(args))], " ")) // such as kubectl's "rollout undo", before what it names
+	if advice, ok := guessedCommands()[args[0]]; ok && !cmd.HasParent() && (len(args) == 1 || len(near) == 0) {
+		return failure.Advise(err, advice)
+	}
 	if len(near) == 0 {
 		near = cmd.SuggestionsFor(args[0])
 	}
@@ -37,4 +40,35 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 		next = fmt.Sprintf("did you mean `%s %s`? Otherwise %s", cmd.CommandPath(), strings.Join(near, "` or `"), next)
 	}
 	return failure.Advise(err, next)
+}
+
+// guessedCommands maps top-level commands that users expect from other tools to advice on what to run instead.
+func guessedCommands() map[string]string {
+	const (
+		install = "to install the database, create a topology file with `quorate init`, then run `quorate apply`"
+		upgrade = "to upgrade the database, change spec.image in the topology file, then run `quorate plan` and `quorate apply`"
+		expand  = "to expand volumes, increase spec.storage.size in the topology file and run `quorate apply`; to change the number " +
+			"of replicas, run `quorate scale`"
+		evacuate = "to move leadership out of a region and stop its replicas, run `quorate region evacuate REGION`"
+		status   = "to show the replicas and their health, run `quorate status`"
+	)
+	return map[string]string{
+		"install": install, "deploy": install, "upgrade": upgrade, "resize": expand, "expand": expand, "evacuate": evacuate,
+		"get": status, "describe": status + "; for the details of a run, use `quorate history RUN`",
+		"update":    "edit the topology file (spec.image for a new database version), then run `quorate plan` and `quorate apply`",
+		"diff":      "to show what would change, run `quorate plan`",
+		"uninstall": "to uninstall the database, run `quorate destroy`",
+		"delete":    "to uninstall the database, run `quorate destroy`; to delete retained PVCs, run `quorate volumes delete`",
+		"failover":  evacuate + "; to test a failover, run `quorate drill run failover-failback --lose REGION`",
+		"drain":     evacuate + "; to drain a node, use `kubectl drain`",
+		"decommission": "to decommission replicas, scale down with `quorate scale CLUSTER=N`; to replace a failed replica, run " +
+			"`quorate replace CLUSTER/POD`",
+		"backup": "quorate does not take backups: use the database's own tools, for example through `quorate sql`; to require a " +
+			"recent backup before a rollout, set spec.rollout.requireBackup",
+		"restore": "to restore an evacuated region, run `quorate region restore REGION`; to revert a change, run `quorate rollback`; " +
+			"to restore a backup, use the database's own tools",
+		"logs": "to show past runs, use `quorate history`; for the logs of a replica, use `kubectl logs`",
+		"rollout": "to roll out a change, run `quorate apply`; to manage a rollout, use `quorate status`, `quorate history`, " +
+			"`quorate pause`, `quorate resume` or `quorate rollback`",
+	}
 }

@@ -22,7 +22,7 @@ func planCommand(a *app) *cobra.Command {
 	c := planCmd{a}
 	var o planOptions
 	cmd := &cobra.Command{
-		Use: "plan [FILE]", SuggestFor: []string{"diff"},
+		Use:   "plan [FILE]",
 		Short: "Show what apply would do, step by step, and which failures the system survives meanwhile",
 		Long: "plan asks every cluster (by a server-side dry run; nothing is changed) and prints the steps in their order:\n" +
 			"why each is needed, which replicas it takes down, and which failures the system survives meanwhile.",
@@ -95,7 +95,7 @@ func (a planCmd) plan(ctx context.Context, o planOptions) error {
 			return err
 		}
 		if session.Runnable(plan) == nil {
-			fmt.Fprintf(a.err, "the plan is saved; to run it: %s\n", a.applyFile(o.save, saved.Basis.Overrides()))
+			fmt.Fprintf(a.err, "the plan is saved; to run it: %s\n", a.applyFile(o.save, overrideFlags(saved.Basis)))
 		}
 	}
 	if err := cmp.Or(session.Runnable(plan), session.LeftOut(plan)); err != nil {

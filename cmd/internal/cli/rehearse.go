@@ -51,7 +51,7 @@ func (o rehearseOptions) checkLoss(cmd *cobra.Command) error {
 		return errors.New("--lose names nothing: name a region, a zone, a replica, or quorate")
 	case o.lose != "" && o.everyLoss:
 		return errors.New("--every-loss tries what --lose names too: leave out one of them")
-	case cmd.Flags().Changed("away") && o.lose == "" && !o.everyLoss:
+	case cmd.Flags().Changed("outage-duration") && o.lose == "" && !o.everyLoss:
 		return errors.New("--away says how long something is lost: add --lose or --every-loss")
 	case o.away < time.Second || o.away > longestLoss:
 		return fmt.Errorf("--away %s: something is lost for 1s to %s", o.away, longestLoss)
@@ -103,10 +103,10 @@ func rehearseCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&o.from, "from", "", "start from what this topology `FILE` describes")
 	cmd.Flags().StringVar(&o.replace, "replace", "", "lose the disk of replica `CLUSTER/POD`, and replace it")
-	cmd.Flags().DurationVar(&o.restart, "restart", 30*time.Second, "how long a replica is away when it is restarted")
+	cmd.Flags().DurationVar(&o.restart, "restart-time", 30*time.Second, "how long a replica is away when it is restarted")
 	cmd.Flags().StringArrayVar(&losses, "lose", nil, "lose `LOSS[@STEP]` meanwhile: a region, a zone, a replica, its node, or quorate")
 	cmd.Flags().BoolVar(&o.everyLoss, "every-loss", false, "try every loss at every step, and show the worst of each")
-	cmd.Flags().DurationVar(&o.away, "away", 10*time.Minute, "how long a region, a zone or a node is lost")
+	cmd.Flags().DurationVar(&o.away, "outage-duration", 10*time.Minute, "how long a region, a zone or a node is lost")
 	skipDataVolumeChecksFlag(cmd, a)
 	return cmd
 }

@@ -34,7 +34,7 @@ func releaseCommand(a *app) *cobra.Command {
 		Args:    cobra.ArbitraryArgs,
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.release(cmd.Context(), args, takeBack, how) },
 	}
-	cmd.Flags().BoolVar(&takeBack, "take-back", false, "hold the partition again, so that pods no longer restart by themselves")
+	cmd.Flags().BoolVar(&takeBack, "undo", false, "hold the partition again, so that pods no longer restart by themselves")
 	changeFlags(cmd, &how)
 	return cmd
 }

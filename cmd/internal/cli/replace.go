@@ -52,7 +52,7 @@ func replaceCommand(a *app) *cobra.Command {
 	changeFlags(cmd, &how)
 	expectNodesFlag(cmd, a)
 	leaveClaimsFlag(cmd, a)
-	cmd.MarkFlagsMutuallyExclusive("all", "leave-claims")
+	cmd.MarkFlagsMutuallyExclusive("all", "keep-pvc-names")
 	return cmd
 }
 
@@ -105,6 +105,6 @@ func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost str
 
 // leaveClaimsFlag is the flag of every command that may give up disks.
 func leaveClaimsFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "leave-claims", false, "if a PV cannot be rebound to a kept-* PVC, leave its "+
+	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "if a PV cannot be rebound to a kept-* PVC, leave its "+
 		"original PVC in place")
 }

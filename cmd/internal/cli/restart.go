@@ -32,7 +32,7 @@ func restartCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.restart(cmd.Context(), args, instead, how) },
 	}
 	changeFlags(cmd, &how)
-	cmd.Flags().BoolVar(&instead, "instead", false, "give up restarts of something else that were begun and are not finished")
+	cmd.Flags().BoolVar(&instead, "abandon-previous", false, "give up restarts of something else that were begun and are not finished")
 	expectNodesFlag(cmd, a)
 	return cmd
 }

@@ -51,7 +51,7 @@ func (a *app) rootCommand() *cobra.Command {
 	root.SetIn(p.in)
 	root.SetOut(p.out)
 	root.SetErr(p.err)
-	a.helpFits(root)
+	a.setHelp(root)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 			return unknownCommand(cmd, cmd.Flags().Args()) // the flag is one of a command that does not exist
@@ -65,7 +65,7 @@ func (a *app) rootCommand() *cobra.Command {
 	flags := root.PersistentFlags()
 	flags.StringP("file", "f", defaultTopology, "the topology `file`")
 	flags.String("kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, else ~/.kube/config)")
-	flags.String("output", "text", "output `format`: text or json")
+	flags.StringP("output", "o", "text", "output `format`: text or json")
 	flags.Bool("no-color", false, "no colours (also: the NO_COLOR environment variable)")
 	flags.String("log-level", "warn", "how much to tell on standard error: debug, info, warn or error")
 	flags.String("config", "", "settings `file` (YAML) with defaults for these flags; QUORATE_* variables override it")
@@ -80,6 +80,7 @@ func (a *app) rootCommand() *cobra.Command {
 		sqlCommand(a), volumesCommand(a),
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // completionCommand has examples
+	addFlagAliases(root)
 	completions{a}.addTo(root)
 	return root
 }

@@ -21,7 +21,7 @@ func statusCommand(a *app) *cobra.Command {
 	c := statusCmd{a}
 	var watch bool
 	cmd := &cobra.Command{
-		Use: "status", SuggestFor: []string{"get", "rollout status"},
+		Use: "status", SuggestFor: []string{"rollout status"},
 		Short: "Show all replicas, who has the lock, and which failures the system survives now",
 		Long: "status asks every cluster, changes nothing, and takes no lock. It begins with one sentence: what matters most now, and\n" +
 			"the command that helps. Then it shows the replicas of each cluster and why one is not ready, whether the name server\n" +

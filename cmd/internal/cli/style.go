@@ -29,19 +29,6 @@ func (a *app) styleOf(terminal bool) view.Style {
 	return style
 }
 
-// helpFits has cobra's help of all commands wrapped for the terminal.
-func (a *app) helpFits(root *cobra.Command) {
-	help := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		var text strings.Builder
-		out := cmd.OutOrStdout()
-		cmd.SetOut(&text)
-		help(cmd, args)
-		cmd.SetOut(out)
-		view.Help(out, a.style(), text.String())
-	})
-}
-
 // logHandler writes the log to standard error. People get it as notes between the other messages. It has key=value pairs with
 // all details if more than warnings are asked for, if a program reads the output, and for servers, whose logs are collected.
 func (a *app) logHandler(cmd *cobra.Command, level slog.Level) slog.Handler {

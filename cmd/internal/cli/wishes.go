@@ -39,18 +39,18 @@ func planFlags(cmd *cobra.Command, a *app) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&a.wishes.ForceManagers, "force-manager", nil, "overwrite fields that the field manager `NAME` has set to other "+
 		"values (repeatable)")
-	flags.StringArrayVar(&a.wishes.Without, "without", nil, "go on without the say of `REGION` in the lock, where it is silent and too "+
+	flags.StringArrayVar(&a.wishes.Without, "exclude-region", nil, "go on without the say of `REGION` in the lock, where it is silent and too "+
 		"few others are left (repeatable)")
-	flags.BoolVar(&a.wishes.Again, "again", false, "run pod templates that a rollback has left")
+	flags.BoolVar(&a.wishes.Again, "reapply", false, "run pod templates that a rollback has left")
 	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "where only disks are left of the database, make a new certificate authority: every "+
 		"client needs a new certificate")
-	flags.StringArrayVar(&a.wishes.loseDisk, "lose-disk", nil, "start this `REPLICA`, such as use1/bank-2, again with an empty disk, and "+
+	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "start this `REPLICA`, such as use1/bank-2, again with an empty disk, and "+
 		"do nothing else: its volume claim is being deleted")
-	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-grow", false, "where volumes do not grow while they are mounted, restart one "+
+	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-expand", false, "where volumes do not grow while they are mounted, restart one "+
 		"replica at a time")
-	flags.BoolVar(&a.wishes.NewDisks, "new-disks", false, "enlarge no volume, and give only new ones the size and class of the topology; "+
+	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "enlarge no volume, and give only new ones the size and class of the topology; "+
 		"then run quorate replace --all")
-	cmd.MarkFlagsMutuallyExclusive("restart-to-grow", "new-disks")
+	cmd.MarkFlagsMutuallyExclusive("restart-to-expand", "new-volumes-only")
 	rebuiltFlag(cmd, a)
 	expectNodesFlag(cmd, a)
 	leaveClaimsFlag(cmd, a)
