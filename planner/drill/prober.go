@@ -1,4 +1,4 @@
-// Package drill measures what a rehearsed failure does to a service, and compares that with the objectives.
+// Package drill measures what an injected failure does to a service, and compares that with the objectives.
 //
 // A service is asked at a fixed rate, without waiting for answers: otherwise a long outage would be a single slow
 // question. The results are not points in time but intervals that contain the truth, and times in which nothing could
@@ -74,12 +74,12 @@ func (p *Prober) Run(ctx context.Context) {
 // service look healthy, nor make it look down.
 func (p *Prober) blind(due time.Time) string {
 	if late := p.Clock.Now().Sub(due); late > p.Interval {
-		return fmt.Sprintf("this machine was %s late", late.Round(time.Millisecond))
+		return fmt.Sprintf("probe skipped: this machine was %s behind schedule", late.Round(time.Millisecond))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if most := int(p.Timeout/p.Interval) + 2; p.open >= most {
-		return fmt.Sprintf("%d questions did not end in time", p.open)
+		return fmt.Sprintf("probe skipped: %d earlier probes are still running past their timeout", p.open)
 	}
 	p.open++
 	return ""
@@ -93,7 +93,7 @@ func (p *Prober) ask(ctx context.Context, n int) {
 	s.Ended = p.Clock.Now()
 	switch {
 	case ctx.Err() != nil:
-		s.Error = "no answer within " + p.Timeout.String()
+		s.Error = "timed out after " + p.Timeout.String()
 	case err != nil:
 		s.Error = err.Error()
 		_, s.Blind = errors.AsType[Unasked](err)

@@ -11,53 +11,56 @@ import (
 // Sentence says for people who were not there which drill it was, who ran it, and what it did to those who use the database. It claims
 // no more than was measured. A zero note is one of a drill before there were notes.
 func Sentence(d regions.DrillRecord, n regions.DrillNote) string {
-	on := "On " + d.Began.UTC().Format("2 January 2006 at 15:04 UTC") + " "
-	who, _, _ := strings.Cut(n.Who, "@")
-	if who != "" {
-		on += regions.InLine(who) + " rehearsed " + rehearsed(d)
+	on := "On " + d.Began.UTC().Format("2 January 2006 at 15:04 UTC") + ", "
+	if who, _, _ := strings.Cut(n.Who, "@"); who != "" {
+		on += regions.InLine(who) + " ran a drill " + injected(d)
 	} else {
-		on += "somebody rehearsed " + rehearsed(d)
+		on += "an unrecorded user ran a drill " + injected(d)
 	}
 	if d.Verdict == string(Aborted) {
-		return on + ", but that ended early and proves nothing" + lostAnyway(d) + "."
+		return on + ", but it was aborted and has no result" + lostAnyway(d) + "."
 	}
 	return on + ": " + answered(d, n) + writes(d, n) + "."
 }
 
-// rehearsed says what was lost, after "rehearsed".
-func rehearsed(d regions.DrillRecord) string {
+// injected describes the injected failure, after "a drill".
+func injected(d regions.DrillRecord) string {
 	words, known := map[string]string{
-		"region-loss": "the loss of region %s", "zone-loss": "the loss of zone %s", "replica-loss": "the loss of replica %s",
-		"partition": "that region %s is cut off from the others", "dns-loss": "that region %s reaches no name server",
-		"api-loss": "that region %s reaches no Kubernetes API", "failover-failback": "emptying region %s and bringing it back",
+		"region-loss":       "that took down region %s",
+		"zone-loss":         "that took down availability zone %s",
+		"replica-loss":      "that took down replica %s",
+		"partition":         "that isolated region %s from the other regions",
+		"dns-loss":          "that blocked DNS in region %s",
+		"api-loss":          "that blocked access to the Kubernetes API in region %s",
+		"failover-failback": "that evacuated and restored region %s",
 	}[d.Drill]
 	if !known {
-		return regions.InLine(d.Drill) + " of " + regions.InLine(d.Lost)
+		return "of type " + regions.InLine(d.Drill) + " against " + regions.InLine(d.Lost)
 	}
 	return fmt.Sprintf(words, regions.InLine(d.Lost))
 }
 
 // answered says for how long there was no answer.
 func answered(d regions.DrillRecord, n regions.DrillNote) string {
-	asked := "something that was asked"
+	asked := "a probed service"
 	if n.Asked == regions.AskedDatabase {
 		asked = "the database"
 	}
 	switch {
 	case d.Never:
-		return asked + " did not answer again before the end"
+		return asked + " was still unavailable when the drill finished"
 	case n.Gap == 0 && d.Most > 0:
-		return fmt.Sprintf("everything that was asked answered again %s after the loss, or sooner%s", seconds(d.Most), aim(d))
+		return fmt.Sprintf("all probed services recovered within %s%s", seconds(d.Most), aim(d))
 	case n.Gap == 0 && n.Run != "":
-		return "it is not known whether the service answered all the while"
+		return "downtime could not be measured"
 	case n.Gap == 0:
-		return "no outage was seen" // nobody knows how long one could have been unseen
+		return "no downtime was observed" // nobody knows how long one could have been unseen
 	case !n.Failed && n.Asked == regions.AskedDatabase:
-		return "the database was never silent for longer than " + seconds(n.Gap)
+		return "no database downtime was observed (resolution " + seconds(n.Gap) + ")"
 	case !n.Failed:
-		return "nothing that was asked was silent for longer than " + seconds(n.Gap)
+		return "no downtime was observed by any probe (resolution " + seconds(n.Gap) + ")"
 	}
-	return asked + " did not answer for up to " + seconds(n.Gap) + aim(d)
+	return asked + " was unavailable for up to " + seconds(n.Gap) + aim(d)
 }
 
 // aim names the time to recover if that was missed, or may have been.
@@ -65,7 +68,7 @@ func aim(d regions.DrillRecord) string {
 	if d.Most <= d.Aim {
 		return ""
 	}
-	return ", and " + seconds(d.Aim) + " is the aim"
+	return " (recovery time objective: " + seconds(d.Aim) + ")"
 }
 
 // writes says what became of acknowledged writes.
@@ -78,9 +81,9 @@ func writes(d regions.DrillRecord, n regions.DrillNote) string {
 	case d.WritesLost != nil && (n.Acknowledged > 0 || d.Verdict == string(Passed)):
 		return "; no acknowledged write was lost"
 	case d.WritesLost != nil, n.Audited:
-		return "; it is not known whether writes were lost"
+		return "; the check for lost writes was inconclusive"
 	}
-	return "; nobody looked whether writes were lost"
+	return "; write loss was not checked (use --write)"
 }
 
 // lostAnyway says of a drill that ended early what is certain all the same.
@@ -96,7 +99,7 @@ func seconds(d time.Duration) string {
 	const tenth, long = 100 * time.Millisecond, 2 * time.Minute
 	d = (d + tenth - 1).Truncate(tenth)
 	if d < long {
-		return strings.TrimSuffix(fmt.Sprintf("%.1f", d.Seconds()), ".0") + " s"
+		return strings.TrimSuffix(fmt.Sprintf("%.1f", d.Seconds()), ".0") + "s"
 	}
 	return d.String()
 }

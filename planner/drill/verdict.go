@@ -20,9 +20,9 @@ const (
 func (v Verdict) String() string {
 	switch v {
 	case Aborted:
-		return "ended early"
+		return "was aborted"
 	case Inconclusive:
-		return "proves nothing"
+		return "was inconclusive"
 	case Passed, Failed:
 	}
 	return string(v)
@@ -125,7 +125,7 @@ func Judge(aimed Objectives, f Finding) (Verdict, []string) {
 		return Aborted, []string{f.Aborted}
 	}
 	if f.Times.Struck.IsZero() {
-		return Aborted, []string{"nothing was lost"}
+		return Aborted, []string{"no failure was injected"}
 	}
 	j := judge{aimed: aimed}
 	j.recovery(Recovered(f.Accounts, f.Times))
@@ -158,14 +158,15 @@ func (j *judge) doubt(format string, args ...any) {
 func (j *judge) recovery(r Recovery) {
 	switch {
 	case r.Never:
-		j.fail("the service did not answer everywhere again before the end")
+		j.fail("at least one probe was still failing when the drill finished")
 	case r.Least > j.aimed.Recover:
-		j.fail("the service was back after %s at the earliest, and %s is the aim", round(r.Least), j.aimed.Recover)
+		j.fail("recovery took at least %s, which exceeds the recovery time objective of %s", round(r.Least), j.aimed.Recover)
 	case r.Returned && j.aimed.Lasts > 0:
-		j.doubt("the service was back only when what was lost came back, after %s: it is not known whether %s would have been enough, so "+
-			"let the loss last longer", j.aimed.Lasts, j.aimed.Recover)
+		j.doubt("the service recovered only after the failure was reverted (after %s), so the recovery time objective of %s could not "+
+			"be verified; re-run with a longer --duration", j.aimed.Lasts, j.aimed.Recover)
 	case r.Most > j.aimed.Recover:
-		j.doubt("the service was back after %s to %s, and %s is the aim", round(r.Least), round(r.Most), j.aimed.Recover)
+		j.doubt("recovery took between %s and %s, so it may have exceeded the recovery time objective of %s", round(r.Least),
+			round(r.Most), j.aimed.Recover)
 	}
 }
 
@@ -173,20 +174,21 @@ func (j *judge) account(a Account, at Times) {
 	for _, o := range a.Outages {
 		switch open := o.Before.IsZero(); {
 		case at.before(o) && open:
-			j.doubt("%s got no answer before the loss either: %s", a.title(), o.Error)
+			j.doubt("the probe of %s was already failing before the failure was injected: %s", a.title(), o.Error)
 		case at.before(o) && o.atMost() > j.aimed.Recover:
-			j.doubt("%s got no answer before the loss either, for up to %s: %s", a.title(), round(o.atMost()), o.Error)
+			j.doubt("the probe of %s already failed for up to %s before the failure was injected: %s", a.title(), round(o.atMost()),
+				o.Error)
 		case at.after(o) && open && o.Least() > j.aimed.Recover:
-			j.fail("%s got no more answers after everything was back: %s", a.title(), o.Error)
+			j.fail("the probe of %s started failing after the failure was reverted, and did not recover: %s", a.title(), o.Error)
 		case at.after(o) && open:
-			j.doubt("%s got no answer at the end: %s", a.title(), o.Error)
+			j.doubt("the probe of %s was failing when the drill finished: %s", a.title(), o.Error)
 		default:
 			continue
 		}
 		break
 	}
 	if a.Unseen > j.aimed.Recover {
-		j.doubt("%s may have been without an answer for %s, since nothing was asked meanwhile", a.title(), round(a.Unseen))
+		j.doubt("the probe of %s has a gap of %s without measurements, which could hide an outage", a.title(), round(a.Unseen))
 	}
 }
 
@@ -194,11 +196,11 @@ func (j *judge) writes(w *Writes) {
 	switch {
 	case w == nil:
 	case w.Unread != "":
-		j.doubt("it is not known whether writes were lost: %s", w.Unread)
+		j.doubt("could not check for lost writes: %s", w.Unread)
 	case w.Acknowledged == 0:
-		j.doubt("it is not known whether writes would have been lost: none was acknowledged")
+		j.doubt("could not check for lost writes: the database acknowledged none of the test writes")
 	case w.Lost > j.aimed.Lost:
-		j.fail("%d of %d acknowledged writes are gone", w.Lost, w.Acknowledged)
+		j.fail("%d of %d acknowledged writes were lost", w.Lost, w.Acknowledged)
 	}
 }
 

@@ -37,11 +37,11 @@ func AddressProbe(address string, aim time.Duration, secrets ...string) (Probe, 
 	}
 	u, err := url.Parse(address)
 	if err != nil {
-		return p, fmt.Errorf("%q is no address: %w", address, err)
+		return p, fmt.Errorf("%q is not a valid URL: %w", address, err)
 	}
 	ask, known := askers()[u.Scheme]
 	if !known {
-		return p, fmt.Errorf("%q does not say how to ask: begin with http://, https://, tcp://, dns://, exec: or pod: as in the help",
+		return p, fmt.Errorf("%q has no supported scheme: a probe must start with http://, https://, tcp://, dns://, exec: or pod:",
 			address)
 	}
 	if u.User != nil {
@@ -53,7 +53,7 @@ func AddressProbe(address string, aim time.Duration, secrets ...string) (Probe, 
 
 func webQuestion(address string, u *url.URL) (drill.Question, error) {
 	if u.Host == "" {
-		return nil, fmt.Errorf("%q names no host", address)
+		return nil, fmt.Errorf("URL %q has no host", address)
 	}
 	return func(ctx context.Context, _ int) error { return askHTTP(ctx, address) }, nil
 }
@@ -81,7 +81,7 @@ func askHTTP(ctx context.Context, address string) error {
 
 func connectionQuestion(address string, u *url.URL) (drill.Question, error) {
 	if _, _, err := net.SplitHostPort(u.Host); err != nil {
-		return nil, fmt.Errorf("%q is not of the form tcp://host:port", address)
+		return nil, fmt.Errorf("%q must have the form tcp://host:port", address)
 	}
 	return func(ctx context.Context, _ int) error {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", u.Host)
@@ -96,7 +96,7 @@ func connectionQuestion(address string, u *url.URL) (drill.Question, error) {
 func nameQuestion(address string, u *url.URL) (drill.Question, error) {
 	name := strings.Trim(u.Path, "/")
 	if name == "" {
-		return nil, fmt.Errorf("%q is not of the form dns://server/name; without a server, dns:///name", address)
+		return nil, fmt.Errorf("%q must have the form dns://server/name, or dns:///name to use the system resolver", address)
 	}
 	if u.Host == "" {
 		return func(ctx context.Context, _ int) error {
@@ -111,7 +111,7 @@ func nameQuestion(address string, u *url.URL) (drill.Question, error) {
 	return func(ctx context.Context, _ int) error {
 		answer, err := query.Client{}.LookupAddresses(ctx, server, name+".")
 		if err == nil && len(answer.Addresses) == 0 {
-			err = fmt.Errorf("no address (%s)", answer.Rcode)
+			err = fmt.Errorf("the DNS response contains no address (%s)", answer.Rcode)
 		}
 		return err
 	}, nil
@@ -121,7 +121,7 @@ func nameQuestion(address string, u *url.URL) (drill.Question, error) {
 func commandQuestion(command string, secrets []string) (drill.Question, error) {
 	argv := strings.Fields(command)
 	if len(argv) == 0 {
-		return nil, errors.New("exec: names no command")
+		return nil, errors.New("exec: must be followed by a command")
 	}
 	if _, err := exec.LookPath(argv[0]); err != nil {
 		return nil, err

@@ -38,10 +38,10 @@ func (d Database) Audit(ctx context.Context, replica regions.ReplicaID, locked <
 	select {
 	case <-locked:
 	case <-ctx.Done():
-		return &drill.Writes{Unread: "the drill did not begin"}
+		return &drill.Writes{Unread: "the drill did not start"}
 	}
 	if err := a.prepare(ctx); err != nil {
-		return &drill.Writes{Unread: "nothing could be written: " + err.Error()}
+		return &drill.Writes{Unread: "could not prepare the database for test writes: " + err.Error()}
 	}
 	p := &drill.Prober{Interval: auditInterval, Timeout: drillTimeout, Ask: a.write}
 	p.Run(ctx)
@@ -82,7 +82,7 @@ func (a *audit) judge(ctx context.Context) *drill.Writes {
 	maps.DeleteFunc(left, func(n int, _ bool) bool { return there[n] })
 	out.Lost = len(left)
 	if _, err := a.exec(ctx, a.Profile.Hooks.Audit.Remove, ""); err != nil {
-		fmt.Fprintf(a.Narration, "note: what the drill has written is still in the database: %v\n", err)
+		fmt.Fprintf(a.Narration, "note: could not delete the drill's test data from the database: %v\n", err)
 	}
 	return out
 }

@@ -89,7 +89,7 @@ func (d Database) ProbesOf(lost []regions.ReplicaID, address string, aim time.Du
 	}
 	argv := strings.Fields(command)
 	if len(argv) == 0 {
-		return nil, fmt.Errorf("%s names no command", commandInside)
+		return nil, fmt.Errorf("%s must be followed by a command", commandInside)
 	}
 	return d.probesInside(lost, aim, address, func(context.Context, regions.ReplicaID) []string { return argv }), nil
 }
@@ -131,5 +131,5 @@ func (d Database) serves(ctx context.Context, id regions.ReplicaID, argv []strin
 
 // said returns why a command in a replica failed.
 func said(result rollout.ExecResult) string {
-	return cmp.Or(programs.LastLine(strings.TrimSpace(result.Stderr+result.Stdout)), fmt.Sprintf("exit %d", result.ExitCode))
+	return cmp.Or(programs.LastLine(strings.TrimSpace(result.Stderr+result.Stdout)), fmt.Sprintf("exit code %d", result.ExitCode))
 }

@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/view"
@@ -17,33 +16,32 @@ func drilled(r Report) markup {
 	}
 	when := scale{d.Times.Begun, d.Times.Whole}
 	when.upTo(r.Ended)
-	lines, said := moments(d.Times, when)
-	return section("drill", "Who got answers",
-		factList(fact{"Drill", d.Drill}, fact{"Lost", d.Lost}, fact{"Run by", d.Who}, fact{
-			"Aim",
-			"answers again within " + d.Aim.String(),
-		}, fact{"Answers again", recovered(*d)},
-			fact{"Writes", view.Writes(d.Writes)}, fact{"Expected, after the same on a model", d.Expected}),
-		unless(said, tag("p", "soft", textf("Lines in the strips, from left to right: %s. Dark is certainly without an answer, light "+
-			"perhaps.", said))),
-		tag("ul", "probes", each(d.Accounts, func(a drill.Account) markup { return asked(a, when, lines) })),
+	marks, legend := moments(d.Times, when)
+	return section("drill", "Downtime",
+		factList(
+			fact{"Drill", d.Drill}, fact{"Target", d.Lost}, fact{"Recovery time objective", d.Aim.String()},
+			fact{"Measured recovery time", recovered(*d)}, fact{"Writes", view.Writes(d.Writes)},
+			fact{"Predicted by simulation", d.Expected},
+		),
+		tag("ul", "legend soft", legend),
+		tag("ul", "legend soft", tag("li", "", key(bad), "Down"), tag("li", "", key(possible), "Possibly down (between two probes)"),
+			tag("li", "", key(""), "No downtime observed")),
+		tag("ul", "probes", each(d.Accounts, func(a drill.Account) markup { return asked(a, when, marks) })),
 	)
 }
 
-// moments returns when something was lost and came back, as marks and in words.
-func moments(at drill.Times, when scale) (markup, string) {
-	var lines markup
-	var said []string
+// moments returns the events of a drill, as marks for a strip and as entries of the legend.
+func moments(at drill.Times, when scale) (marks, legend markup) {
 	for _, m := range []struct {
-		at   time.Time
-		what string
-	}{{at.Struck, "lost"}, {at.Ended, "given back"}, {at.Whole, "whole"}} {
+		at           time.Time
+		symbol, what string
+	}{{at.Struck, "▼", "Failure injected"}, {at.Ended, "▽", "Failure reverted"}, {at.Whole, "◆", "All replicas recovered"}} {
 		if !m.at.IsZero() {
-			lines += when.mark(m.at)
-			said = append(said, m.what+" after "+view.Briefly(m.at.Sub(at.Begun)))
+			marks += when.mark(m.at, m.symbol)
+			legend += tag("li", "", textf("%s %s at %s", m.symbol, m.what, view.Briefly(m.at.Sub(at.Begun))))
 		}
 	}
-	return lines, strings.Join(said, ", ")
+	return `<div class="events" aria-hidden="true">` + marks + "</div>\n", legend
 }
 
 func recovered(d Drill) string {
@@ -52,15 +50,15 @@ func recovered(d Drill) string {
 	case d.Times.Struck.IsZero():
 		return ""
 	case r.Never:
-		return "not everywhere before the end"
+		return "not recovered when the drill finished"
 	case r.Most == 0:
-		return "there was no outage that could be seen"
+		return "no downtime observed"
 	}
-	return fmt.Sprintf("after %s to %s", view.AtLeast(r.Least), view.AtMost(r.Most))
+	return fmt.Sprintf("%s to %s", view.AtLeast(r.Least), view.AtMost(r.Most))
 }
 
 // asked returns what one of the probes saw.
-func asked(a drill.Account, when scale, lines markup) markup {
+func asked(a drill.Account, when scale, marks markup) markup {
 	var spans, said markup
 	for _, o := range a.Outages {
 		began, ended := o.After, o.Before
@@ -70,18 +68,18 @@ func asked(a drill.Account, when scale, lines markup) markup {
 		if ended.IsZero() {
 			ended = when.to
 		}
-		spans += when.span(began, ended, fair) + when.span(o.Failed, o.Failing, bad)
-		said += tag("li", "", "Without an answer: ", tag("b", "bad", text(view.Lasted(o))), " ", tag("small", "", text(o.Error)))
+		spans += when.span(began, ended, possible) + when.span(o.Failed, o.Failing, bad)
+		said += tag("li", "", "Downtime: ", tag("b", "bad", text(view.Lasted(o))), " ", tag("small", "", text(o.Error)))
 	}
 	if len(a.Outages) == 0 {
-		said = tag("li", "", text("Without an answer: "+view.Unseen(a)))
+		said = tag("li", "", text("Downtime: "+view.Unseen(a)))
 	}
 	if a.Blind > 0 {
-		said += tag("li", "", textf("Nobody could ask for %s", view.Briefly(a.Blind)))
+		said += tag("li", "", textf("Not measured for %s: the probe could not run", view.Briefly(a.Blind)))
 	}
 	return tag("li", "",
 		tag("h3", "", text(a.Probe), unless(a.From, " "+tag("small", "", text("from "+a.From)))),
-		strip(spans, lines),
-		tag("ul", "", said, tag("li", "soft", textf("%d questions", a.Samples))),
+		marks, strip(spans), when.axis(),
+		tag("ul", "", said, tag("li", "soft", textf("%d samples", a.Samples))),
 	)
 }

@@ -74,9 +74,9 @@ func newSuites(r Report) suites {
 	whole := testCase{Class: "quorate", Name: r.Command, Time: s.Time}
 	switch {
 	case r.Ended.IsZero():
-		whole.Time, whole.Error = "0", because("it is under way, or was killed")
+		whole.Time, whole.Error = "0", because("the command is still running, or was killed")
 	case r.Error != "" && r.Drill == nil:
-		whole.Failure = because(fmt.Sprintf("exit %d: %s", r.Exit, r.Error))
+		whole.Failure = because(fmt.Sprintf("exit code %d: %s", r.Exit, r.Error))
 	}
 	s.add(whole)
 	out.Suites = append(out.Suites, s)
@@ -120,7 +120,7 @@ func planSuite(p Part) suite {
 		case Failed:
 			c.Failure = because(step.Said)
 		case Running:
-			c.Time, c.Error = "0", because("it had not ended")
+			c.Time, c.Error = "0", because("the step had not finished when this report was written")
 		case Done, Skipped: // what is true already counts as passed
 		}
 		s.add(c)
@@ -130,7 +130,7 @@ func planSuite(p Part) suite {
 
 func drillSuite(d Drill) suite {
 	s := suite{Name: "drill: " + d.Lost, At: stamp(d.Times.Begun), Time: seconds(d.Times.Whole.Sub(d.Times.Begun))}
-	verdict := testCase{Class: "drill", Name: fmt.Sprintf("answers again within %s of the loss of %s", d.Aim, d.Lost), Time: s.Time}
+	verdict := testCase{Class: "drill", Name: fmt.Sprintf("recovers within %s of the loss of %s", d.Aim, d.Lost), Time: s.Time}
 	why := because(strings.Join(d.Reasons, "; "))
 	switch d.Verdict {
 	case drill.Passed:

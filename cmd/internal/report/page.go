@@ -59,21 +59,23 @@ func top(r Report, headline string, colour tone) markup {
 	facts := []fact{
 		{"Deployment", r.deployment()},
 		{"Command", r.Command},
-		{"Began", r.Began.UTC().Format(time.DateTime + " UTC")},
-		{"Took", took},
+		{"Run by", r.author},
+		{"Started", r.Began.UTC().Format(time.DateTime + " UTC")},
+		{"Duration", took},
 		{"Exit code", code},
 	}
 	for _, p := range r.Parts {
 		if p.Run != nil {
-			facts = append(facts, fact{"Run", p.Run.ID})
+			facts = append(facts, fact{"Run ID", p.Run.ID})
 		}
 	}
 	return tag("header", string(colour),
 		unless(sentence, tag("p", "sentence", text(sentence))),
 		tag("h1", "", text(headline)),
+		each(imageChanges(r), func(c imageChange) markup { return tag("p", "", textf("Image: %s → %s", c.before, c.after)) }),
 		unless(detail, tag("p", "detail", text(detail))),
 		unless(r.Next, tag("p", "", tag("b", "plain", "Next:"), " ", text(r.Next))),
-	) + factList(append(facts, fact{"quorate", r.Version})...)
+	) + factList(append(facts, fact{"quorate version", r.Version})...)
 }
 
 func headline(r Report) (string, tone) {
@@ -85,21 +87,21 @@ func headline(r Report) (string, tone) {
 	case r.Drill != nil:
 		return "The drill " + r.Drill.Verdict.String(), drillTone(r.Drill.Verdict)
 	case last.Plan != nil && len(last.Plan.Refusals) > 0:
-		return "This plan is refused", bad
+		return "Plan refused", bad
 	case r.Ended.IsZero():
-		return "Under way, or killed", fair
+		return operation(r) + " in progress (or the process was killed)", fair
 	case r.Error != "" && last.Run != nil:
-		return "Stopped before the end", bad
+		return operation(r) + " did not complete", bad
 	case r.Error != "":
-		return "Nothing was done", bad
+		return "Stopped before making any changes", bad
 	case last.Plan == nil:
-		return "Nothing was planned", plain
+		return "No plan was created", plain
 	case last.Plan.Empty():
-		return "Nothing to do", good
+		return "No changes", good
 	case last.Run != nil:
-		return "Done", good
+		return operation(r) + " complete", good
 	}
-	return "Planned", plain
+	return operation(r) + " planned", plain
 }
 
 func drillTone(v drill.Verdict) tone {

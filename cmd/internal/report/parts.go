@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,17 +41,17 @@ func part(p Part, id string) markup {
 		out += outlook(p.Plan)
 	}
 	if len(p.Plan.Refusals) > 0 {
-		out += section("refused"+id, "Why it is refused", tag("ul", "", each(p.Plan.Refusals, refusal)))
+		out += section("refused"+id, "Why the plan was refused", tag("ul", "", each(p.Plan.Refusals, refusal)))
 	}
-	out += section("where"+id, "What is where", tag("ul", "places", places(p)))
+	out += section("where"+id, "Clusters and replicas", tag("ul", "places", places(p)))
 	if !p.Plan.Destroys {
-		out += section("exposed"+id, "What can fail safely", exposed(p))
+		out += section("exposed"+id, "Fault tolerance", exposed(p))
 	}
 	if len(p.Plan.Steps) > 0 {
 		out += section("steps"+id, "Steps", tag("ol", "steps", steps(p)))
 	}
 	if len(p.Plan.Objects) > 0 {
-		out += section("changes"+id, "Changes of objects", each(view.GroupChanges(p.Plan.Objects), change))
+		out += section("changes"+id, "Object changes", each(view.GroupChanges(p.Plan.Objects), change))
 	}
 	notes := slices.Clone(p.Plan.Notes)
 	if p.Run != nil {
@@ -107,13 +108,21 @@ func cluster(c planner.ClusterView, seen *rollout.Health) markup {
 	if seen != nil {
 		for _, r := range seen.Replicas {
 			if r.ID.Cluster == c.Name {
-				replicas += tag("li", string(toneOf(r.State)), text(r.ID.Pod()), " ", tag("b", "", text(string(r.State))),
+				replicas += tag("li", string(toneOf(r.State)), text(r.ID.Pod()), " ", tag("b", "", text(stateLabel(r.State))),
 					unless(r.Why, " "+tag("small", "", text(r.Why))))
 			}
 		}
 	}
-	return tag("div", "cluster", text(c.Name), " ", tag("small", "", text(c.Version)),
-		unless(c.Error, tag("b", "bad", "does not answer")+" "+tag("small", "", text(c.Error))), tag("ul", "", replicas))
+	return tag("div", "cluster", text(c.Name), " ", unless(c.Version, tag("small", "", text("Kubernetes "+c.Version))),
+		unless(c.Error, tag("b", "bad", "unreachable")+" "+tag("small", "", text(c.Error))), tag("ul", "", replicas))
+}
+
+// stateLabel returns the state of a replica as the page shows it. JSON keeps the state's own value.
+func stateLabel(s rollout.ReplicaState) string {
+	return cmp.Or(map[rollout.ReplicaState]string{
+		rollout.ReplicaServing: "ready", rollout.ReplicaStopping: "terminating", rollout.ReplicaLeaving: "decommissioning",
+		rollout.ReplicaAbsent: "no pod", rollout.ReplicaUnseen: "unreachable",
+	}[s], string(s))
 }
 
 func toneOf(s rollout.ReplicaState) tone {
@@ -133,9 +142,9 @@ func exposed(p Part) markup {
 	if seen := p.latest(); seen != nil {
 		now = exposure(seen)
 	}
-	facts := []fact{{"At rest", p.Plan.Promise.AtRest.String()}, {"Now", now}}
+	facts := []fact{{"In steady state", p.Plan.Promise.AtRest.String()}, {"Last observed", now}}
 	if after := view.Afterwards(p.Plan); after != "" {
-		facts = append(facts, fact{"Afterwards", after})
+		facts = append(facts, fact{"After this plan", after})
 	}
 	out := factList(facts...)
 	if p.Run == nil || len(p.Run.Changes) == 0 {
@@ -156,16 +165,16 @@ func exposed(p Part) markup {
 		lasted[kind] += end.Sub(c.At)
 		spans += when.span(c.At, end, colours[kind])
 	}
-	return out + strip(spans) + tag("ul", "", each(kinds, func(kind string) markup {
-		key := markup(`<span class="key ` + string(colours[kind]) + `" aria-hidden="true"></span>`)
-		return tag("li", "", key, textf("%s: %s", kind, view.Briefly(lasted[kind])))
-	}))
+	return out + tag("p", "soft", "Fault tolerance during the run, and the total time at each level:") +
+		tag("div", "levels", strip(spans), when.axis(), tag("ul", "", each(kinds, func(kind string) markup {
+			return tag("li", "", key(colours[kind]), textf("%s: %s", kind, view.Briefly(lasted[kind])))
+		})))
 }
 
 // exposure says what could fail safely, as far as that was known.
 func exposure(h *rollout.Health) string {
 	if h.Unsure {
-		return "not known: the database had yet to say that it had all copies of its data"
+		return "unknown (full replication not yet confirmed by the database)"
 	}
 	return h.Exposure.String()
 }
@@ -179,9 +188,13 @@ func exposureTone(h *rollout.Health, promised bool) tone {
 	case !e.Available():
 		return bad
 	case e.Strongest() == regions.FailureNone:
-		return fair
+		return toleratesNothing
+	case e.Strongest() == regions.FailureNode:
+		return toleratesNode
+	case e.Strongest() == regions.FailureZone:
+		return toleratesZone
 	}
-	return good
+	return toleratesRegion
 }
 
 func steps(p Part) markup {

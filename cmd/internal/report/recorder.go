@@ -2,10 +2,12 @@ package report
 
 import (
 	"io"
+	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -22,6 +24,7 @@ type Recorder struct {
 func New(command, version string, now func() time.Time) *Recorder {
 	return &Recorder{now: now, report: Report{
 		FormatVersion: FormatVersion, Type: "report", Command: command, Version: version, Began: now().UTC(), Parts: []*Part{},
+		author: session.Who(&session.Session{Env: os.Getenv}),
 	}}
 }
 

@@ -31,6 +31,8 @@ type Report struct {
 	// Parts are the plans that it made, in order: after the loss of a cluster, a run continues with a new plan.
 	Parts []*Part `json:"parts"`
 	Drill *Drill  `json:"drill,omitempty"`
+
+	author string // user@host; only the HTML page shows it
 }
 
 // Part is a plan and, if it was run, how the run went.
@@ -105,7 +107,7 @@ func (r Report) write(w io.Writer, ending string) error {
 	case ".xml":
 		return junit(w, r)
 	}
-	return fmt.Errorf("%q is none of %s", ending, strings.Join(Endings(), ", "))
+	return fmt.Errorf("unsupported report format %q: use one of %s", ending, strings.Join(Endings(), ", "))
 }
 
 func document(w io.Writer, r Report) error {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"encoding/xml"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -35,7 +37,8 @@ func samples(t *testing.T) map[string]Report {
 	assert.NilError(t, err)
 	model := fleet.New(d.Topology, fleet.Assumptions{Start: start, Restart: 30 * time.Second})
 	planned := &Recorder{
-		now: model.Now, report: Report{FormatVersion: FormatVersion, Type: "report", Command: "quorate plan", Version: "v1", Began: start},
+		now: model.Now, report: Report{FormatVersion: FormatVersion, Type: "report", Command: "quorate plan", Version: "v1",
+			Began: start, author: "ana@laptop"},
 	}
 	ran := &Recorder{now: model.Now, report: planned.report}
 	ran.report.Command = "quorate apply"
@@ -52,14 +55,36 @@ func samples(t *testing.T) map[string]Report {
 	drilled := ran.report
 	drilled.Ended = start.Add(3 * time.Minute)
 	drilled.Command, drilled.Exit, drilled.Error, drilled.Drill = "quorate drill run", 13, "the drill failed", sampleDrill(drilled)
-	return map[string]Report{"plan": planned.report, "run": ran.report, "stopped": stopped, "drill": drilled}
+	return map[string]Report{
+		"plan": planned.report, "run": ran.report, "stopped": stopped, "drill": drilled, "update": sampleUpdate(t, model, s.File),
+	}
+}
+
+// sampleUpdate returns the report of an image update of the deployment that is installed in the simulator.
+func sampleUpdate(t *testing.T, model *fleet.Fleet, topology string) Report {
+	t.Helper()
+	installed, err := os.ReadFile(topology)
+	assert.NilError(t, err)
+	s := session.Session{File: filepath.Join(t.TempDir(), "topology.yaml")}
+	assert.NilError(t, os.WriteFile(s.File, bytes.Replace(installed, []byte(":v25.4.0"), []byte(":v25.4.1"), 1), 0o600))
+	d, err := s.Load(t.Context())
+	assert.NilError(t, err)
+	r := New("quorate apply", "v1", model.Now)
+	r.report.author = "ana@laptop"
+	in := model.Observe(d.Wanted())
+	plan := planner.Build(in)
+	r.Plan(plan, rollout.HealthAtFirst(in, plan))
+	assert.NilError(t, model.Run(t.Context(), in, plan, "20260301T040000Z-def", r.Event))
+	r.End(Ending{})
+	return r.report
 }
 
 func sampleDrill(r Report) *Drill {
 	at := func(seconds int) time.Time { return r.Began.Add(time.Duration(seconds) * time.Second) }
 	out := drill.Outage{After: at(60), Failed: at(61), Failing: at(95), Before: at(97), Samples: 70, Error: "503 " + hostile}
 	return &Drill{
-		Lost: "eu", Verdict: drill.Failed, Reasons: []string{"the service was back after 35s at the earliest, and 30s is the aim"},
+		Lost: "eu", Verdict: drill.Failed, Reasons: []string{"recovery took at least 35s, which exceeds the recovery time objective of " +
+			"30s"},
 		Aim:      30 * time.Second,
 		Expected: "The database kept its quorum.", Times: drill.Times{Begun: r.Began, Struck: at(60), Ended: at(120), Whole: at(150)},
 		Accounts: []drill.Account{
@@ -108,7 +133,7 @@ func TestPage(t *testing.T) {
 		assert.Assert(t, !strings.ContainsAny(texts.String(), "\u202e\x1b"), "%s steers its reader", name)
 		foreseen := strings.Contains(texts.String(), "\nUndo\n")
 		assert.Equal(t, foreseen, name == "plan", "%s: only before a run people ask how to undo it", name)
-		if name != "plan" {
+		if name != "plan" && name != "update" {
 			assert.Assert(t, strings.Contains(texts.String(), "<script>alert(1)</script>"), "%s does not show what others wrote", name)
 		}
 	}

@@ -1,0 +1,102 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/planner"
+)
+
+// operation names what the command did or planned, as a capitalised noun phrase: "Update from v1 to v2".
+func operation(r Report) string {
+	name, known := map[string]string{
+		"adopt": "Adoption", "certs renew": "Certificate renewal", "certs rotate": "Certificate rotation", "destroy": "Uninstallation",
+		"drill run": "Drill", "evacuate": "Region evacuation", "finalize": "Upgrade finalisation", "release": "Partition release",
+		"replace": "Replica replacement", "restart": "Restart", "restore": "Region restore", "rollback": "Rollback",
+		"volumes delete": "Deletion of retained volumes",
+	}[strings.TrimPrefix(r.Command, "quorate ")]
+	changes := imageChanges(r)
+	if !known {
+		name = plannedOperation(r, len(changes) > 0)
+	}
+	if len(changes) == 1 {
+		return name + " " + changes[0].versions()
+	}
+	return name
+}
+
+// plannedOperation names the operation by its steps, for commands such as apply that can do many things.
+func plannedOperation(r Report, newImage bool) string {
+	var steps []planner.Step
+	var added, removed bool
+	for _, p := range r.Parts {
+		steps = append(steps, p.Plan.Steps...)
+		added, removed = added || p.Plan.Summary.Added > 0, removed || p.Plan.Summary.Removed > 0
+	}
+	has := func(kind planner.Kind) bool {
+		return slices.ContainsFunc(steps, func(s planner.Step) bool { return s.Kind == kind })
+	}
+	switch {
+	case len(steps) == 0:
+		return "Command"
+	case !r.Parts[0].Plan.Promise.InForce && added:
+		return "Installation"
+	}
+	var names []string
+	for _, o := range []struct {
+		name    string
+		applies bool
+	}{
+		{"scale-up", added},
+		{"scale-down", removed},
+		{"volume expansion", has(planner.KindGrow) || has(planner.KindRemount)},
+		{"update", newImage || slices.ContainsFunc(steps, updatesReplica)}, // last, because the versions follow it
+	} {
+		if o.applies {
+			names = append(names, o.name)
+		}
+	}
+	if len(names) == 0 {
+		return "Configuration change"
+	}
+	name := strings.Join(names, " and ")
+	return strings.ToUpper(name[:1]) + name[1:]
+}
+
+func updatesReplica(s planner.Step) bool { return s.Kind == planner.KindPartition && s.Disruptive() }
+
+// imageChange is a container image before and after a plan.
+type imageChange struct{ before, after string }
+
+// imageChanges returns the distinct image changes in the StatefulSets of all plans.
+func imageChanges(r Report) []imageChange {
+	var out []imageChange
+	for _, p := range r.Parts {
+		for _, o := range p.Plan.Objects {
+			for _, f := range o.Fields {
+				before, _ := f.Before.(string)
+				after, _ := f.After.(string)
+				isImage := o.Object.Kind == "StatefulSet" && strings.HasSuffix(f.Path, ".image") && before != "" && after != ""
+				if change := (imageChange{before, after}); isImage && !slices.Contains(out, change) {
+					out = append(out, change)
+				}
+			}
+		}
+	}
+	return out
+}
+
+// versions describes the change by its tags, or by the full image names if the tags do not tell them apart.
+func (c imageChange) versions() string {
+	if before, after := imageTag(c.before), imageTag(c.after); before != "" && after != "" && before != after {
+		return "from " + before + " to " + after
+	}
+	return "from " + c.before + " to " + c.after
+}
+
+// imageTag returns the tag of an image, or "" if it has none.
+func imageTag(image string) string {
+	image, _, _ = strings.Cut(image, "@")
+	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
+	return tag
+}
