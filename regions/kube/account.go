@@ -39,7 +39,7 @@ func accountOf(token []byte) (name, uid string) {
 // watcherAccounts returns the UIDs of the accounts with which single clusters watch this one, by cluster; nil if they may not be listed.
 func (s credentialStore) watcherAccounts(ctx context.Context, scope Scope) (map[string]string, error) {
 	var list *corev1.ServiceAccountList
-	err := s.read(ctx, "list the ServiceAccounts of the name servers in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
+	err := s.read(ctx, "list DNS server ServiceAccounts in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
 		list, err = s.clientset.CoreV1().ServiceAccounts(scope.Namespace).List(ctx, metav1.ListOptions{
 			LabelSelector: componentLabel + "=" + regions.NameServerComponent + "," + instanceLabel + "=" + scope.Deployment,
 		})

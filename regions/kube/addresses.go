@@ -184,7 +184,7 @@ func (s inspector) rangesByDryRun(ctx context.Context) ([]netip.Prefix, error) {
 			},
 		}
 		tasks[i] = func() error {
-			err := s.read(ctx, "try out a Service", func(ctx context.Context) error {
+			err := s.read(ctx, "dry-run create a Service", func(ctx context.Context) error {
 				_, err := s.clientset.CoreV1().Services(metav1.NamespaceDefault).Create(ctx, service,
 					metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}, FieldManager: ManagerQuorate})
 				return err

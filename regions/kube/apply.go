@@ -44,7 +44,7 @@ func (w writer) Apply(ctx context.Context, object map[string]any, opts ApplyOpti
 		return Applied{}, err
 	}
 	if isStatefulSet(t.object) {
-		return Applied{}, fmt.Errorf("cluster %s: apply %s: a StatefulSet goes through InstallStatefulSet or ApplyStatefulSet",
+		return Applied{}, fmt.Errorf("cluster %s: apply %s: a StatefulSet must be applied with InstallStatefulSet or ApplyStatefulSet",
 			w.name, t.ref)
 	}
 	var applied Applied
@@ -95,7 +95,7 @@ func (w writer) applyOver(ctx context.Context, t target, live *unstructured.Unst
 	case tryErr != nil:
 		return Applied{}, errors.Join(err, tryErr)
 	case result.after == nil:
-		return Applied{}, fmt.Errorf("%w; forced, it would be refused: %s", err, result.rejected+result.clientSide)
+		return Applied{}, fmt.Errorf("%w; forcing the conflicts would also fail: %s", err, result.rejected+result.clientSide)
 	case len(left) > 0:
 		conflict.Fields = left
 		return Applied{}, err
@@ -142,7 +142,8 @@ func (w writer) EnsureNamespace(ctx context.Context, wanted map[string]any) (App
 		return Applied{}, err
 	case live == nil:
 	case live.GetDeletionTimestamp() != nil:
-		return Applied{}, fmt.Errorf("cluster %s: %s is being deleted: wait until it is gone, then run again", w.name, t.ref)
+		return Applied{}, fmt.Errorf("cluster %s: %s is being deleted: wait for the deletion to finish, then re-run the command",
+			w.name, t.ref)
 	case within(object.GetLabels(), live.GetLabels()) && within(object.GetAnnotations(), live.GetAnnotations()):
 		return Applied{ResourceVersion: live.GetResourceVersion()}, nil
 	}

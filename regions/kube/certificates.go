@@ -119,7 +119,7 @@ func (s certificateStore) mounted(ctx context.Context, scope Scope, digest strin
 	case err != nil:
 		return err
 	case found != digest:
-		state.Unmounted = "Secret/" + name + " has other certificates than ConfigMap/" + name
+		state.Unmounted = "the certificates in Secret/" + name + " differ from those in ConfigMap/" + name
 		state.OfOthers = found == ""
 	}
 	return nil

@@ -72,7 +72,7 @@ func (s certificateStore) secretOfOthers(ctx context.Context, scope Scope, name 
 			} else if len(key) == 0 {
 				found.badKeys[certificate] = "is missing"
 			} else if _, err := tls.X509KeyPair(content, key); err != nil {
-				found.badKeys[certificate] = "does not belong to the certificate, or has a password" // the cause could quote it
+				found.badKeys[certificate] = "does not match the certificate, or is password-protected" // the cause could quote it
 			}
 		}
 		return err
@@ -90,7 +90,7 @@ func (s certificateStore) secretOfOthers(ctx context.Context, scope Scope, name 
 func (s certificateStore) BroughtCertificates(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
 	found, err := s.brought(ctx, scope)
 	if found == nil && err == nil {
-		err = errors.New("the Secrets with the certificates may not be read")
+		err = errors.New("no permission to read the certificate Secrets")
 	}
 	return found, err
 }

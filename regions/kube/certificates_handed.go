@@ -38,7 +38,7 @@ func (s certificateStore) handedOn(ctx context.Context, scope Scope, state *regi
 		case err != nil:
 			return err
 		case found != wanted[name]:
-			state.Unmounted = "Secret/" + name + " has something else than the replicas were given"
+			state.Unmounted = "Secret/" + name + " differs from the certificates that were distributed to the replicas"
 			if files[name] == "" || scope.Certificates != CertificatesWhole {
 				continue // this look must not read keys
 			}
@@ -91,7 +91,7 @@ func (s certificateStore) filled(ctx context.Context, scope Scope, file, chain s
 	}
 	certificate, key := secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey]
 	if _, err := tls.X509KeyPair(certificate, key); err != nil || string(certificate) != chain { // the cause could quote the key
-		return nil, fmt.Errorf("the certificate in Secret/%s changed while it was judged: run the same command again", name)
+		return nil, fmt.Errorf("the certificate in Secret/%s changed during validation: re-run the command", name)
 	}
 	return map[string]any{
 		// it says who issued them, in case cert-manager fills this Secret again
@@ -112,11 +112,11 @@ func (s certificateStore) EraseIssued(ctx context.Context, scope Scope, name str
 	case apierrors.IsNotFound(err):
 		return "", nil
 	case apierrors.IsForbidden(err):
-		return "you may not delete it", nil
+		return "no permission to delete the Secret", nil
 	case err != nil:
 		return "", err
 	case secret.Annotations[certificateName] == "" && secret.Annotations[handedAnnotation] == "":
-		return "neither cert-manager nor quorate filled it", nil
+		return "the Secret was not written by cert-manager or quorate", nil
 	}
 	err = s.request(ctx, "delete Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
 		return s.clientset.CoreV1().Secrets(scope.Namespace).Delete(ctx, name,
@@ -126,7 +126,7 @@ func (s certificateStore) EraseIssued(ctx context.Context, scope Scope, name str
 	case apierrors.IsNotFound(err):
 		return "", nil
 	case apierrors.IsForbidden(err):
-		return "you may not delete it", nil
+		return "no permission to delete the Secret", nil
 	}
 	return "", err
 }

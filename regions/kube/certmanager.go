@@ -33,7 +33,7 @@ func (s certificateStore) requested(ctx context.Context, scope Scope, state *reg
 		})
 		switch {
 		case apierrors.IsNotFound(err):
-			issuing[file] = "it does not exist yet"
+			issuing[file] = "the Certificate does not exist yet"
 			continue
 		case apierrors.IsForbidden(err): // the Secrets tell what is there
 			return nil
@@ -66,13 +66,13 @@ func notIssued(certificate *unstructured.Unstructured) string {
 		seen, _ := condition["observedGeneration"].(int64)
 		switch message, _ := condition["message"].(string); {
 		case seen != 0 && seen < certificate.GetGeneration():
-			return "cert-manager has not seen its last change yet"
+			return "cert-manager has not observed the latest change to the Certificate yet"
 		case condition["status"] != string(metav1.ConditionTrue):
 			return message
 		}
 		return ""
 	}
-	return "cert-manager has not looked at it yet"
+	return "cert-manager has not processed the Certificate yet"
 }
 
 // resourceNamespace is where cert-manager looks for the Secrets of a ClusterIssuer, unless it was told otherwise

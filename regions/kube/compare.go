@@ -68,8 +68,8 @@ func (c comparison) compareAll(
 func (c comparison) unknownKind(t target) regions.ObjectState {
 	return regions.ObjectState{
 		Ref: t.ref, After: c.presentable(t.object),
-		Rejected: "the cluster has no kind " + t.ref.Kind + " in " + t.ref.APIVersion +
-			"; install its CustomResourceDefinition or a version of Kubernetes that has it",
+		Rejected: "the cluster does not serve kind " + t.ref.Kind + " in " + t.ref.APIVersion + "; install its " +
+			"CustomResourceDefinition, or use a Kubernetes version that supports it",
 	}
 }
 

@@ -41,7 +41,7 @@ func (w workloads) createFailures(ctx context.Context, namespace string) map[str
 		name, at := event.InvolvedObject.Name, eventTime(event)
 		if !at.Before(newest[name]) {
 			newest[name] = at
-			out[name] = event.Message + " (last at " + at.UTC().Format(time.RFC3339) + ")"
+			out[name] = event.Message + " (last seen at " + at.UTC().Format(time.RFC3339) + ")"
 		}
 	}
 	return out

@@ -48,7 +48,7 @@ func (n credentialNote) due(endpoint Endpoint, now time.Time) string {
 	left := n.Expires.Sub(now)
 	switch {
 	case n.Endpoint != endpoint.digest():
-		return "the address or the certificate authority of its API server has changed"
+		return "the address or CA of the cluster's API server has changed"
 	case left <= 0:
 		return "expired " + n.Expires.UTC().Format(time.RFC3339)
 	case left < n.Expires.Sub(n.Issued)/2:
@@ -144,7 +144,7 @@ func statesOf(notes map[string]credentialNote, scope NameServerScope, due func(c
 func (h *credentials) due(cluster string, scope NameServerScope) string {
 	note := h.notes[cluster]
 	if h.tokens[cluster] == nil || h.entries[cluster] == nil {
-		return "a part of it is missing from the Secret"
+		return "the token or kubeconfig entry is missing from the Secret"
 	}
 	if written := endpointIn(h.entries[cluster]); written.digest() != note.Endpoint {
 		return note.due(written, scope.Now())
@@ -170,7 +170,7 @@ func (h *credentials) take(scope NameServerScope, grants []Grant) {
 func (h *credentials) object(scope Scope) (map[string]any, error) {
 	notes, err := json.Marshal(h.notes)
 	if err != nil {
-		return nil, fmt.Errorf("encode what is known of the credentials: %w", err)
+		return nil, fmt.Errorf("encode credential metadata: %w", err)
 	}
 	config := clientcmdapi.NewConfig()
 	data := map[string]any{}
@@ -183,7 +183,7 @@ func (h *credentials) object(scope Scope) (map[string]any, error) {
 	}
 	kubeconfig, err := clientcmd.Write(*config)
 	if err != nil {
-		return nil, fmt.Errorf("encode the kubeconfig of the name server: %w", err)
+		return nil, fmt.Errorf("encode the DNS server's kubeconfig: %w", err)
 	}
 	data[regions.CredentialsKubeconfig] = bytes.TrimSpace(kubeconfig)
 	metadata := map[string]any{

@@ -36,9 +36,9 @@ func Contexts(kubeconfig string) ([]string, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
 	case len(raw.Contexts) == 0 && len(gone) > 0:
-		return nil, fmt.Errorf("read the kubeconfig: there is no file %s", strings.Join(gone, " and no "))
+		return nil, fmt.Errorf("read kubeconfig: file not found: %s", strings.Join(gone, ", "))
 	case len(raw.Contexts) == 0:
-		return nil, fmt.Errorf("kubeconfig %s has no context", source)
+		return nil, fmt.Errorf("kubeconfig %s has no contexts", source)
 	}
 	return slices.Sorted(maps.Keys(raw.Contexts)), nil
 }
@@ -79,7 +79,7 @@ func (s inspector) Discover(ctx context.Context) (discover.Facts, error) {
 // the server's cache is enough (resourceVersion 0), and spares clusters with many pods the work.
 func (s inspector) runningPods(ctx context.Context) []corev1.Pod {
 	var out []corev1.Pod
-	err := s.read(ctx, "list pods of all namespaces", func(ctx context.Context) error {
+	err := s.read(ctx, "list pods in all namespaces", func(ctx context.Context) error {
 		list, err := s.clientset.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
 		if err == nil {
 			out = list.Items
@@ -87,7 +87,7 @@ func (s inspector) runningPods(ctx context.Context) []corev1.Pod {
 		return err
 	})
 	if err != nil {
-		s.log.DebugContext(ctx, "pods cannot be listed: their addresses come from the nodes alone", "err", err)
+		s.log.DebugContext(ctx, "cannot list pods; reading pod address ranges from nodes only", "err", err)
 	}
 	return out
 }
@@ -150,9 +150,9 @@ func Brief(err error) string {
 	var silent *Unreachable
 	switch {
 	case errors.As(err, &refused):
-		return "it refused these credentials"
+		return "access denied"
 	case errors.As(err, &silent):
-		return "it cannot be reached"
+		return "unreachable"
 	}
-	return "it gave no usable answer"
+	return "request failed"
 }

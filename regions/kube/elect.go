@@ -33,7 +33,7 @@ func (l leases) Elect(ctx context.Context, namespace, name, holder string, lead 
 		leases: l, namespace: namespace, name: name, heard: heard,
 		request: LeaseRequest{Holder: holder, Duration: electionLease},
 		trouble: trouble{say: func(err error) {
-			l.log.Warn("the Lease that decides who writes cannot be read or written; trying again", "lease", namespace+"/"+name,
+			l.log.Warn("failed to read or update the leader election Lease; retrying", "lease", namespace+"/"+name,
 				"error", err)
 		}},
 	}
@@ -140,8 +140,8 @@ func (e *election) ask(ctx context.Context) error {
 		return err
 	case bounded.Err() != nil:
 		err = &Unreachable{
-			Cluster: e.leases.name, Attempt: "take or renew Lease/" + e.namespace + "/" + e.name,
-			Err: fmt.Errorf("no answer within %s", electionAsk),
+			Cluster: e.leases.name, Attempt: "acquire or renew Lease/" + e.namespace + "/" + e.name,
+			Err: fmt.Errorf("timed out after %s", electionAsk),
 		}
 	}
 	e.trouble.is(err)

@@ -45,37 +45,37 @@ func endpointIn(entry *clientcmdapi.Cluster) Endpoint {
 func (c *connection) Endpoint(server string) (Endpoint, error) {
 	endpoint, err := endpointOf(c.entry, server)
 	if err != nil {
-		return Endpoint{}, fmt.Errorf("cluster %s: pods of other clusters cannot use its API server: %w", c.name, err)
+		return Endpoint{}, fmt.Errorf("cluster %s: pods in other clusters cannot connect to this cluster's API server: %w", c.name, err)
 	}
 	return endpoint, nil
 }
 
 func endpointOf(entry *clientcmdapi.Cluster, server string) (Endpoint, error) {
 	if server == "" && entry.ProxyURL != "" {
-		return Endpoint{}, errors.New("its kubeconfig entry uses a proxy (proxy-url), which those pods do not have: set the cluster's " +
+		return Endpoint{}, errors.New("the kubeconfig entry uses a proxy (proxy-url), which is not available to pods: set the cluster's " +
 			"apiServer in the topology")
 	}
 	if server == "" {
 		server = entry.Server
 	}
 	if location, err := url.Parse(server); err != nil || location.Scheme != "https" || location.Host == "" {
-		return Endpoint{}, fmt.Errorf("%q is not an https URL, but a token must only be sent over https: correct the kubeconfig, or set "+
-			"the cluster's apiServer in the topology", server)
+		return Endpoint{}, fmt.Errorf("%q is not an https URL, and tokens are only sent over https: correct the kubeconfig, or set the "+
+			"cluster's apiServer in the topology", server)
 	}
 	if entry.InsecureSkipTLSVerify {
-		return Endpoint{}, errors.New("its kubeconfig entry has insecure-skip-tls-verify, but a token must only be sent to a verified " +
-			"server: use certificate-authority-data instead")
+		return Endpoint{}, errors.New("the kubeconfig entry sets insecure-skip-tls-verify, and tokens are only sent to verified " +
+			"servers: use certificate-authority-data instead")
 	}
 	authority := entry.CertificateAuthorityData
 	if len(authority) == 0 && entry.CertificateAuthority != "" {
 		var err error
 		if authority, err = os.ReadFile(entry.CertificateAuthority); err != nil {
-			return Endpoint{}, fmt.Errorf("read the certificate-authority of its kubeconfig entry: %w", err)
+			return Endpoint{}, fmt.Errorf("read the certificate-authority file of the kubeconfig entry: %w", err)
 		}
 	}
 	if len(authority) == 0 {
-		return Endpoint{}, errors.New("its kubeconfig entry has no certificate-authority-data, so those pods cannot verify the server: " +
-			"add it, even for a public certificate")
+		return Endpoint{}, errors.New("the kubeconfig entry has no certificate-authority-data, so pods cannot verify the server: add " +
+			"it, even if a public CA issued the server's certificate")
 	}
 	return Endpoint{Server: server, TLSServerName: entry.TLSServerName, CA: authority}, nil
 }

@@ -20,9 +20,9 @@ type Unreachable struct {
 
 func (e *Unreachable) Error() string {
 	if statusCode(e.Err) != 0 {
-		return "cluster " + e.Cluster + " gives no usable answer: " + regions.OneLine(e.Reason())
+		return "cluster " + e.Cluster + " is unavailable: " + regions.OneLine(e.Reason())
 	}
-	return "cluster " + e.Cluster + " cannot be reached: " + regions.OneLine(e.Reason())
+	return "cluster " + e.Cluster + " is unreachable: " + regions.OneLine(e.Reason())
 }
 
 // Reason is the error without the cluster's name. Whatever the server, a webhook or a credential helper said is in it unchanged.
@@ -98,7 +98,7 @@ type Conflict struct {
 func (e *Conflict) Error() string {
 	fields := make([]string, len(e.Fields))
 	for i, f := range e.Fields {
-		fields[i] = fmt.Sprintf("%s owns %s", regions.InLine(f.Manager), regions.InLine(f.Field))
+		fields[i] = fmt.Sprintf("field manager %s owns %s", regions.InLine(f.Manager), regions.InLine(f.Field))
 	}
 	return fmt.Sprintf("cluster %s: apply %s: %s", e.Cluster, e.Object, strings.Join(fields, ", "))
 }
@@ -143,8 +143,8 @@ func (e *Held) Error() string {
 	if e.Info != "" {
 		info = " (" + regions.InLine(e.Info) + ")"
 	}
-	return fmt.Sprintf("cluster %s: Lease %s belongs to %s%s; unless renewed it runs out at %s",
-		e.Cluster, e.Lease, regions.InLine(e.Holder), info, e.Expires.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("cluster %s: Lease %s is held by %s%s; it expires at %s unless renewed", e.Cluster, e.Lease,
+		regions.InLine(e.Holder), info, e.Expires.UTC().Format(time.RFC3339))
 }
 
 // LeaseLost says that a Lease is not ours any more: another run took it, or somebody removed it.
@@ -156,9 +156,9 @@ type LeaseLost struct {
 
 func (e *LeaseLost) Error() string {
 	if e.Holder == "" {
-		return fmt.Sprintf("cluster %s: Lease %s is no longer ours: it was released or removed", e.Cluster, e.Lease)
+		return fmt.Sprintf("cluster %s: lost Lease %s: it was released or deleted", e.Cluster, e.Lease)
 	}
-	return fmt.Sprintf("cluster %s: Lease %s is no longer ours: %s took it", e.Cluster, e.Lease, regions.InLine(e.Holder))
+	return fmt.Sprintf("cluster %s: lost Lease %s: it is now held by %s", e.Cluster, e.Lease, regions.InLine(e.Holder))
 }
 
 // Kept says that an object is of a kind that is never deleted this way, since data depends on it.
@@ -168,7 +168,7 @@ type Kept struct {
 }
 
 func (e *Kept) Error() string {
-	return fmt.Sprintf("cluster %s: %s is not deleted, since data depends on objects of this kind", e.Cluster, e.Object)
+	return fmt.Sprintf("cluster %s: %s was not deleted, because deleting objects of this kind can destroy data", e.Cluster, e.Object)
 }
 
 // NotOurs says that an object is not deleted since ManagerQuorate no longer manages any field
@@ -180,9 +180,9 @@ type NotOurs struct {
 }
 
 func (e *NotOurs) Error() string {
-	return fmt.Sprintf("cluster %s: %s is not deleted: %s no longer manages it, but %s; if nobody needs it, "+
-		"delete it by hand and run again",
-		e.Cluster, e.Object, ManagerQuorate, cmp.Or(regions.OneLine(strings.Join(e.Managers, ", ")), "nobody"))
+	return fmt.Sprintf("cluster %s: %s was not deleted, because %s no longer manages it (current managers: %s); if it is not needed, "+
+		"delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
+		cmp.Or(regions.OneLine(strings.Join(e.Managers, ", ")), "none"))
 }
 
 // ManagedBy names the managers, for callers that know this error by its behaviour alone.

@@ -103,7 +103,7 @@ func (e evictions) eachBudget(ctx context.Context, scope Scope, change func(cont
 		return !apierrors.IsConflict(last) && !apierrors.IsNotFound(last), nil
 	})
 	if last == nil && err != nil {
-		return e.explain(ctx, "change the PodDisruptionBudgets in namespace "+scope.Namespace, err)
+		return e.explain(ctx, "update PodDisruptionBudgets in namespace "+scope.Namespace, err)
 	}
 	return last
 }

@@ -80,7 +80,7 @@ func (c *connection) gaveUp(ctx context.Context, attempt string, err error) erro
 			err = fmt.Errorf("%w (%w)", err, why)
 		}
 	}
-	return failed{c.name, attempt + ": not done when the time allowed for it ran out, at " + deadline.UTC().Format(time.RFC3339), err}
+	return failed{c.name, attempt + ": timed out at " + deadline.UTC().Format(time.RFC3339), err}
 }
 
 func (e *Unreachable) explained() {}

@@ -39,7 +39,7 @@ func (b basics) facts(ctx context.Context, scope Scope) (facts, error) {
 // version is the API server's version, such as v1.37.2. Everybody may read it.
 func (b basics) version(ctx context.Context) (string, error) {
 	var info version.Info
-	err := b.read(ctx, "read the version", func(ctx context.Context) error {
+	err := b.read(ctx, "get the server version", func(ctx context.Context) error {
 		result := b.clientset.Discovery().RESTClient().Get().AbsPath("/version").Do(ctx)
 		if err := result.Error(); err != nil { // unlike Raw's, it says what the server said
 			return err
@@ -100,7 +100,7 @@ func (b basics) nodes(ctx context.Context, f *facts) error {
 		return err
 	})
 	if apierrors.IsForbidden(err) {
-		b.log.WarnContext(ctx, "nodes may not be listed: zones come from pods alone", "err", err)
+		b.log.WarnContext(ctx, "no permission to list nodes; reading availability zones from pods only", "err", err)
 		return nil
 	}
 	return err

@@ -88,7 +88,8 @@ func (s faults) startDeadline(ctx context.Context, f Fault) (*batchv1.Job, error
 		return nil, err
 	}
 	var job *batchv1.Job
-	return job, s.until(ctx, what+" to start, which ends the failure if quorate cannot", func(ctx context.Context) (bool, error) {
+	return job, s.until(ctx, what+" to start (the Job removes the injected failure if quorate cannot)", func(ctx context.Context) (bool,
+		error) {
 		err := s.read(ctx, "get "+what, func(ctx context.Context) (err error) {
 			job, err = jobs.Get(ctx, f.name(), metav1.GetOptions{})
 			return err
@@ -120,7 +121,7 @@ func (s faults) closeNamespace(ctx context.Context, f Fault, owner *batchv1.Job)
 		return nil, err
 	}
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: f.name() + "-", Labels: f.labels()}, Spec: f.pod()}
-	return made, s.until(ctx, what+" to keep pods away", func(ctx context.Context) (bool, error) {
+	return made, s.until(ctx, what+" to block pod creation", func(ctx context.Context) (bool, error) {
 		_, err := s.comparison.dryRunPod(ctx, f.Namespace, pod)
 		if err != nil && strings.Contains(err.Error(), "exceeded quota") {
 			return true, nil
@@ -155,7 +156,7 @@ func (s faults) crash(ctx context.Context, f Fault) error {
 			return err
 		}
 	}
-	return s.until(ctx, "the pods to end", func(ctx context.Context) (bool, error) {
+	return s.until(ctx, "the pods to terminate", func(ctx context.Context) (bool, error) {
 		var list *corev1.PodList
 		err := s.read(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
 			list, err = s.clientset.CoreV1().Pods(f.Namespace).List(ctx, metav1.ListOptions{})
@@ -227,7 +228,7 @@ func (s faults) wake(ctx context.Context, namespace, name string) error {
 	}
 	for _, value := range []string{`"over"`, "null"} {
 		patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:%s}}}`, faultLabel, value)
-		err := s.repeated(ctx, "wake the controller of "+what, func(ctx context.Context) error {
+		err := s.repeated(ctx, "trigger reconciliation of "+what, func(ctx context.Context) error {
 			_, err := sets.Patch(ctx, name, types.MergePatchType, []byte(patch), metav1.PatchOptions{FieldManager: ManagerQuorate})
 			return err
 		})
@@ -242,7 +243,7 @@ func (s faults) wake(ctx context.Context, namespace, name string) error {
 func (s faults) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
 	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, effect, true, done)
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return fmt.Errorf("cluster %s: waited %s for %s", s.name, effect, what)
+		return fmt.Errorf("cluster %s: timed out after %s waiting for %s", s.name, effect, what)
 	}
 	return err
 }

@@ -47,7 +47,7 @@ func (s credentialStore) Grant(ctx context.Context, scope Scope, endpoint Endpoi
 	g, err := s.requestToken(ctx, scope.Namespace, name)
 	switch {
 	case apierrors.IsNotFound(err):
-		return Grant{}, fmt.Errorf("%w (apply the overlay of %s first: it brings the ServiceAccount)", err, s.name)
+		return Grant{}, fmt.Errorf("%w (apply the overlay of %s first, which creates the ServiceAccount)", err, s.name)
 	case err != nil:
 		return Grant{}, err
 	}
@@ -61,7 +61,7 @@ func (s credentialStore) Grant(ctx context.Context, scope Scope, endpoint Endpoi
 func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint Endpoint) (string, error) {
 	shared := regions.NameServerName(scope.Deployment)
 	if endpoint.Server == "" {
-		return "", fmt.Errorf("cluster %s: request a token of ServiceAccount/%s/%s: no way to its API server is known", s.name,
+		return "", fmt.Errorf("cluster %s: request a token for ServiceAccount/%s/%s: the API server address is unknown", s.name,
 			scope.Namespace, shared)
 	}
 	if scope.Holder == "" {
@@ -69,8 +69,8 @@ func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint E
 	}
 	err := s.ensure(ctx, scope, regions.HolderObjects(scope.Deployment, scope.Namespace, scope.Holder))
 	if apierrors.IsForbidden(err) {
-		s.log.WarnContext(ctx, "the name server of a cluster gets a token of the account that all clusters share, so it cannot be revoked "+
-			"alone: `quorate rbac --mode apply` prints the rights for one of its own",
+		s.log.WarnContext(ctx, "issuing a DNS server token for the ServiceAccount shared by all clusters, so it cannot be revoked "+
+			"individually; `quorate rbac --mode apply` prints the permissions needed for per-cluster ServiceAccounts",
 			"cluster", s.name, "watcher", scope.Holder, "error", err)
 		return shared, nil
 	}
@@ -81,7 +81,7 @@ func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint E
 func (s credentialStore) requestToken(ctx context.Context, namespace, name string) (Grant, error) {
 	seconds := int64(tokenLifetime / time.Second)
 	var answer *authenticationv1.TokenRequest
-	err := s.request(ctx, fmt.Sprintf("request a token of ServiceAccount/%s/%s", namespace, name), func(ctx context.Context) (err error) {
+	err := s.request(ctx, fmt.Sprintf("request a token for ServiceAccount/%s/%s", namespace, name), func(ctx context.Context) (err error) {
 		answer, err = s.clientset.CoreV1().ServiceAccounts(namespace).CreateToken(ctx, name,
 			&authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: &seconds}}, metav1.CreateOptions{})
 		return err
@@ -105,7 +105,7 @@ func (s credentialStore) requestToken(ctx context.Context, namespace, name strin
 // left alone.
 func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []Grant) error {
 	if scope.Authority == nil {
-		return fmt.Errorf("cluster %s: the topology has no name server inside its clusters", s.name)
+		return fmt.Errorf("cluster %s: the topology has no in-cluster DNS server", s.name)
 	}
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
 	var last error
@@ -114,7 +114,7 @@ func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []
 		return !errors.Is(last, ErrChanged), nil
 	})
 	if last == nil && err != nil {
-		return s.explain(ctx, "store the credentials of the name server", err)
+		return s.explain(ctx, "store the DNS server's credentials", err)
 	}
 	return last
 }
@@ -154,7 +154,8 @@ func (s credentialStore) announce(ctx context.Context, scope Scope, present *cre
 		err = s.publish(ctx, scope, present, scope.Authority.Now())
 	}
 	if err != nil {
-		s.log.InfoContext(ctx, "modes without the right to read Secrets will not know which credentials a cluster has", "cluster", s.name,
+		s.log.InfoContext(ctx, "failed to publish credential metadata; users who cannot read Secrets will not see which credentials "+
+			"this cluster has", "cluster", s.name,
 			"error", err)
 	}
 }

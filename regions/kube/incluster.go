@@ -24,8 +24,8 @@ const (
 func InCluster(name string, opts Options) (*Cluster, error) {
 	config, err := rest.InClusterConfig()
 	if err != nil {
-		return nil, fmt.Errorf("cluster %s: read the pod's ServiceAccount: %w (name a kubeconfig with --kubeconfig outside of a pod)",
-			name, err)
+		return nil, fmt.Errorf("cluster %s: load the pod's ServiceAccount credentials: %w (when running outside a pod, pass "+
+			"--kubeconfig)", name, err)
 	}
 	return watchful(config, name, opts.withDefaults())
 }

@@ -30,7 +30,7 @@ type keptDisks struct{ *connection }
 func (k keptDisks) RetainVolume(ctx context.Context, scope Scope, disk regions.GivenUp) error {
 	return k.onDisk(ctx, scope, disk, func(d foundDisk) error {
 		if d.claim != nil && d.claim.Spec.VolumeName != disk.Volume {
-			return k.notYet(d, "it has another volume than the one on record")
+			return k.notYet(d, "the PVC is bound to a different PV than the recorded one")
 		}
 		if !d.held() || d.retained() {
 			return nil
@@ -41,15 +41,15 @@ func (k keptDisks) RetainVolume(ctx context.Context, scope Scope, disk regions.G
 		}
 		text, err := json.Marshal(note)
 		if err != nil {
-			return fmt.Errorf("cluster %s: encode the note for claim %s: %w", k.name, disk.Claim, err)
+			return fmt.Errorf("cluster %s: encode the retention annotation for PVC %s: %w", k.name, disk.Claim, err)
 		}
 		spec := fields{reclaimField: corev1.PersistentVolumeReclaimRetain}
 		if _, err := k.patchVolume(ctx, d.volume, fields{keptAnnotation: string(text)}, spec); err != nil {
 			return err
 		}
 		if d.volume, err = k.volume(ctx, disk.Volume); err == nil && d.held() && !d.retained() {
-			return fmt.Errorf("cluster %s: PersistentVolume/%s was set to Retain, but is not when read back: something in the cluster "+
-				"undoes it; its claim stays as it is", k.name, disk.Volume)
+			return fmt.Errorf("cluster %s: the reclaim policy of PersistentVolume/%s was set to Retain, but something in the cluster "+
+				"reverted it; the PVC was not changed", k.name, disk.Volume)
 		}
 		return err
 	})
@@ -63,11 +63,11 @@ func (k keptDisks) GiveUpClaim(ctx context.Context, scope Scope, disk regions.Gi
 		case d.claim == nil || d.claim.DeletionTimestamp != nil:
 			return nil
 		case d.claim.Spec.VolumeName != disk.Volume:
-			return k.notYet(d, "it has another volume than the one on record")
+			return k.notYet(d, "the PVC is bound to a different PV than the recorded one")
 		case d.binding():
-			return k.notYet(d, "its volume is being bound to it")
+			return k.notYet(d, "the PVC is still being bound to its PV")
 		case d.held() && !d.retained():
-			return k.notYet(d, "its volume would not outlive it")
+			return k.notYet(d, "the PV is not retained and would be deleted with the PVC")
 		}
 		return k.deleteClaim(ctx, d.claim)
 	})
@@ -79,7 +79,7 @@ func (k keptDisks) KeepVolume(ctx context.Context, scope Scope, disk regions.Giv
 	return k.onDisk(ctx, scope, disk, func(d foundDisk) error {
 		switch {
 		case d.claim != nil:
-			return k.notYet(d, "it is not gone yet")
+			return k.notYet(d, "the PVC has not been deleted yet")
 		case d.note() == nil || d.volume.DeletionTimestamp != nil || !d.held() && !d.reserved():
 			return nil
 		}
@@ -88,8 +88,8 @@ func (k keptDisks) KeepVolume(ctx context.Context, scope Scope, disk regions.Giv
 			return err
 		}
 		if kept != nil && kept.Spec.VolumeName != disk.Volume {
-			return fmt.Errorf("cluster %s: claim %s is to keep PersistentVolume/%s, but one of that name exists for another volume: "+
-				"delete it, and run the same command again", k.name, disk.KeptName(), disk.Volume)
+			return fmt.Errorf("cluster %s: cannot create PVC %s to retain PersistentVolume/%s, because a PVC with that name exists for "+
+				"another PV: delete that PVC, then re-run the command", k.name, disk.KeptName(), disk.Volume)
 		}
 		if d.held() {
 			spec := fields{reclaimField: corev1.PersistentVolumeReclaimRetain, "claimRef": claimRef(disk.KeptName(), nil)}
@@ -165,8 +165,9 @@ func (k keptDisks) find(ctx context.Context, scope Scope, disk regions.GivenUp) 
 }
 
 func (k keptDisks) strange(scope Scope, disk regions.GivenUp) error {
-	return fmt.Errorf("cluster %s: claim %s is on record as a disk of %s, but is none: it is left alone; take it out of ConfigMap/%s/%s",
-		k.name, regions.InLine(disk.Claim), regions.InLine(disk.Replica.String()), scope.Namespace, regions.RecordName(scope.Deployment))
+	return fmt.Errorf("cluster %s: PVC %s is recorded for replica %s, but does not belong to that replica and was not changed; remove "+
+		"the entry from ConfigMap/%s/%s", k.name, regions.InLine(disk.Claim), regions.InLine(disk.Replica.String()), scope.Namespace,
+		regions.RecordName(scope.Deployment))
 }
 
 func (k keptDisks) notYet(d foundDisk, why string) error {

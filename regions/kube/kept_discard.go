@@ -78,20 +78,21 @@ func (d foundDisk) isBoundTo(other *corev1.PersistentVolumeClaim, note *keptNote
 
 // remains tells what is left of the disk; denied: its volume may not be read, or not be changed.
 func (d foundDisk) remains(denied bool) regions.Remains {
-	volume := "volume " + regions.InLine(d.disk.Volume)
+	volume := "PV " + regions.InLine(d.disk.Volume)
 	switch {
 	case d.claim != nil:
-		return regions.Remains{Awaited: "claim " + regions.InLine(d.disk.Claim) + " to go, which it does once no pod uses it" +
+		return regions.Remains{Awaited: "PVC " + regions.InLine(d.disk.Claim) + " to be deleted, which happens once no pod uses it" +
 			regions.FinalizersSuffix(d.claim.Finalizers)}
 	case d.keeper != "":
-		return regions.Remains{Retained: true, Stays: volume + " stays, since claim " + regions.InLine(d.keeper) + " keeps it"}
+		return regions.Remains{Retained: true, Stays: volume + " was not deleted, because it is retained by PVC " +
+			regions.InLine(d.keeper)}
 	case denied && d.volume == nil:
-		return regions.Remains{Stays: volume + " may not be read, so it is not known whether it is gone"}
+		return regions.Remains{Stays: "no permission to read " + volume + ", so its deletion could not be verified"}
 	case !d.held():
 		return regions.Remains{}
 	case d.volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain:
-		return regions.Remains{Retained: true, Stays: volume + " has the reclaim policy Retain: it stays, and so does " +
-			atProvider(d.volume) + "; delete both by hand"}
+		return regions.Remains{Retained: true, Stays: volume + " has reclaim policy Retain, so the PV and " + atProvider(d.volume) +
+			" were not deleted; delete both manually"}
 	case d.volume.Status.Message != "":
 		return regions.Remains{Awaited: volume + " to be deleted (" + regions.InLine(d.volume.Status.Message) + ")"}
 	}
@@ -110,5 +111,5 @@ func atProvider(volume *corev1.PersistentVolume) string {
 	case source.NFS != nil:
 		return regions.InLine(source.NFS.Server + ":" + source.NFS.Path)
 	}
-	return "the disk at the provider that its spec names"
+	return "its backing disk (see the PV's spec)"
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrKubeletsDenied says that these credentials may not ask a kubelet.
-var ErrKubeletsDenied = errors.New("the kubelets may not be asked (nodes/proxy)")
+var ErrKubeletsDenied = errors.New("no permission to query kubelets (nodes/proxy)")
 
 // mostSummary is how many bytes of a kubelet's answer are read. That of a node with 250 pods has about one million.
 const mostSummary = 8 << 20
@@ -55,17 +55,17 @@ func (k kubelets) summary(ctx context.Context, node string, into *summary) error
 	defer cancel()
 	ask := k.clientset.CoreV1().RESTClient().Get().Resource("nodes").Name(node).SubResource("proxy").Suffix("stats", "summary")
 	if err := ask.Error(); err != nil {
-		return fmt.Errorf("no kubelet can be asked on node %s: %w", regions.InLine(node), err)
+		return fmt.Errorf("cannot query the kubelet on node %s: %w", regions.InLine(node), err)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, ask.URL().String(), http.NoBody)
 	if err != nil {
-		return fmt.Errorf("ask a kubelet: %w", err)
+		return fmt.Errorf("query the kubelet: %w", err)
 	}
 	client := *k.http
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	answer, err := client.Do(request)
 	if err != nil {
-		return fmt.Errorf("a kubelet does not answer: %w", err)
+		return fmt.Errorf("the kubelet is unreachable: %w", err)
 	}
 	defer func() { _ = answer.Body.Close() }() // it was only read
 	switch answer.StatusCode {
@@ -74,11 +74,11 @@ func (k kubelets) summary(ctx context.Context, node string, into *summary) error
 		return ErrKubeletsDenied
 	default:
 		said, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // what could be read is enough for a log
-		k.log.DebugContext(ctx, "a kubelet gave no figures", "node", node, "answer", string(said))
-		return fmt.Errorf("a kubelet gives no figures (HTTP status %d)", answer.StatusCode)
+		k.log.DebugContext(ctx, "the kubelet returned no volume statistics", "node", node, "answer", string(said))
+		return fmt.Errorf("the kubelet returned no volume statistics (HTTP status %d)", answer.StatusCode)
 	}
 	if err := json.NewDecoder(io.LimitReader(answer.Body, mostSummary)).Decode(into); err != nil {
-		return fmt.Errorf("the answer of a kubelet cannot be read, or has more than %d MiB: %w", mostSummary>>20, err)
+		return fmt.Errorf("the kubelet's response is invalid or larger than %d MiB: %w", mostSummary>>20, err)
 	}
 	return nil
 }

@@ -105,7 +105,7 @@ func (l leases) SightLease(namespace, name string, state regions.LeaseState, now
 
 func (r LeaseRequest) check() error {
 	if r.Holder == "" || r.Duration < time.Second {
-		return fmt.Errorf("a holder and a duration of at least a second are needed, not %q and %s", r.Holder, r.Duration)
+		return fmt.Errorf("a holder identity and a duration of at least one second are required, got %q and %s", r.Holder, r.Duration)
 	}
 	return nil
 }
@@ -196,8 +196,8 @@ func (l leases) swapLease(ctx context.Context, namespace, name string, edit func
 		}
 		last = err
 	}
-	return regions.LeaseState{}, fmt.Errorf("cluster %s: Lease %s/%s: lost %d races in a row: %w", l.name, namespace, name,
-		leaseAttempts, last)
+	return regions.LeaseState{}, fmt.Errorf("cluster %s: Lease %s/%s: update failed after %d consecutive conflicts: %w", l.name,
+		namespace, name, leaseAttempts, last)
 }
 
 func (l leases) createLease(ctx context.Context, lease *coordinationv1.Lease) (written *coordinationv1.Lease, err error) {

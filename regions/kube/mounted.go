@@ -71,7 +71,7 @@ func (m *Mounted) Cluster(name string) (*Cluster, <-chan struct{}, error) {
 	w, ok := m.clusters[name]
 	switch {
 	case !ok:
-		return nil, nil, fmt.Errorf("cluster %s: its credentials were not asked for", name)
+		return nil, nil, fmt.Errorf("cluster %s: no credentials were requested for this cluster", name)
 	case w.cluster == nil:
 		return nil, w.replaced, w.err
 	}
@@ -105,13 +105,13 @@ func (m *Mounted) next(name string, present *mountedCluster, e *entry, err error
 	if err != nil {
 		err = fmt.Errorf("cluster %s: credentials in %s: %w", name, m.dir, err)
 		if present.cluster != nil && (present.err == nil || present.err.Error() != err.Error()) {
-			m.opts.Logger.Warn("the credentials for a cluster cannot be read again, the present ones stay in use", "cluster", name,
+			m.opts.Logger.Warn("failed to reload cluster credentials; keeping the current credentials", "cluster", name,
 				"error", err)
 		}
 		present.err = err
 		return present
 	}
-	m.opts.Logger.Info("the credentials for a cluster were read", "cluster", name)
+	m.opts.Logger.Info("loaded cluster credentials", "cluster", name)
 	close(present.replaced)
 	return &mountedCluster{cluster: cluster, digest: e.digest, replaced: make(chan struct{})}
 }
@@ -120,13 +120,13 @@ func (m *Mounted) read() (*clientcmdapi.Config, error) {
 	data, err := os.ReadFile(filepath.Join(m.dir, regions.CredentialsKubeconfig))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, errors.New("there are none yet: `quorate apply` or `quorate dns credentials` issues them")
+		return nil, errors.New("not issued yet: run `quorate apply` or `quorate dns credentials`")
 	case err != nil:
 		return nil, err
 	}
 	config, err := clientcmd.Load(data)
 	if err != nil {
-		return nil, errors.New("it is not a kubeconfig") // its text may contain what must not be shown
+		return nil, errors.New("not a valid kubeconfig") // its text may contain what must not be shown
 	}
 	return config, nil
 }
@@ -142,12 +142,12 @@ type entry struct {
 func (m *Mounted) entryOf(config *clientcmdapi.Config, name string) (*entry, error) {
 	named, ok := config.Contexts[name]
 	if !ok || config.Clusters[named.Cluster] == nil {
-		return nil, errors.New("the kubeconfig has no context of that name")
+		return nil, errors.New("the kubeconfig has no context for this cluster")
 	}
 	server := config.Clusters[named.Cluster]
 	token := m.tokenFile(name)
 	if info, err := os.Stat(token); err != nil || info.Size() == 0 {
-		return nil, fmt.Errorf("there is no token in %s", filepath.Base(token))
+		return nil, fmt.Errorf("no token found in %s", filepath.Base(token))
 	}
 	out := clientcmdapi.NewConfig()
 	out.Clusters[name] = &clientcmdapi.Cluster{
@@ -157,7 +157,7 @@ func (m *Mounted) entryOf(config *clientcmdapi.Config, name string) (*entry, err
 	out.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name}
 	encoded, err := json.Marshal(out.Clusters[name])
 	if err != nil {
-		return nil, fmt.Errorf("encode its kubeconfig entry: %w", err)
+		return nil, fmt.Errorf("encode the kubeconfig entry: %w", err)
 	}
 	return &entry{config: out, digest: sha256.Sum256(encoded)}, nil
 }

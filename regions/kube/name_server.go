@@ -154,7 +154,7 @@ type NameServerPod struct{ Name, UID string }
 // ReadyNameServers returns the pods of the name server inside the cluster that are ready and not being deleted, by name, freshly read.
 func (a nameServers) ReadyNameServers(ctx context.Context, scope Scope) ([]NameServerPod, error) {
 	var list *corev1.PodList
-	err := a.read(ctx, "list the pods of the name server in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
+	err := a.read(ctx, "list DNS server pods in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
 		list, err = a.clientset.CoreV1().Pods(scope.Namespace).List(ctx, metav1.ListOptions{
 			LabelSelector: fmt.Sprintf("%s=%s,%s=%s", componentLabel, regions.NameServerComponent, instanceLabel, scope.Deployment),
 		})

@@ -69,7 +69,7 @@ func (o objects) locate(ctx context.Context, ref regions.ObjectRef) (target, err
 		return target{ref: ref, client: resource}, nil
 	}
 	if ref.Namespace == "" {
-		return target{ref: ref}, fmt.Errorf("cluster %s: %s names no namespace", o.name, ref)
+		return target{ref: ref}, fmt.Errorf("cluster %s: %s has no namespace", o.name, ref)
 	}
 	return target{ref: ref, client: resource.Namespace(ref.Namespace)}, nil
 }
@@ -104,7 +104,7 @@ func canonical(object map[string]any) (*unstructured.Unstructured, error) {
 		return nil, fmt.Errorf("decode an object: %w", err)
 	}
 	if out.GetKind() == "" || out.GetName() == "" {
-		return nil, fmt.Errorf("an object lacks its kind or its name (kind %q, name %q)", out.GetKind(), out.GetName())
+		return nil, fmt.Errorf("an object has no kind or no name (kind %q, name %q)", out.GetKind(), out.GetName())
 	}
 	unstructured.RemoveNestedField(out.Object, "metadata", "managedFields")
 	return out, nil

@@ -171,7 +171,7 @@ type otherRecords struct {
 // otherRecords finds the records of all deployments by their label.
 func (o observer) otherRecords(ctx context.Context, scope Scope) (otherRecords, error) {
 	var list *corev1.ConfigMapList
-	err := o.read(ctx, "list records in all namespaces", func(ctx context.Context) (err error) {
+	err := o.read(ctx, "list state ConfigMaps in all namespaces", func(ctx context.Context) (err error) {
 		list, err = o.clientset.CoreV1().ConfigMaps(metav1.NamespaceAll).List(ctx, metav1.ListOptions{
 			LabelSelector: managedByLabel + "=" + ManagerQuorate,
 		})

@@ -19,8 +19,8 @@ func checkWhole(raw clientcmdapi.Config, context *clientcmdapi.Context) error {
 		given = append(given, string(u.ClientCertificateData), string(u.ClientKeyData), u.Token, u.Password)
 	}
 	if slices.ContainsFunc(given, func(value string) bool { return slices.Contains(placeholders(), value) }) {
-		return errors.New("its certificates or passwords were left out when the file was written: write it with `kubectl config view " +
-			"--raw --flatten`")
+		return errors.New("certificates or passwords are redacted in this file: export the kubeconfig with `kubectl config view --raw " +
+			"--flatten`")
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func explainKubeconfig(err error, files []string) error {
 			return fmt.Errorf("%w; %s: %w", err, file, found)
 		}
 		if encoding := regions.DetectEncoding(data); encoding != (regions.Encoding{}) {
-			return fmt.Errorf("%w; %s is in %s: save it as UTF-8", err, file, encoding)
+			return fmt.Errorf("%w; %s is encoded as %s: save it as UTF-8", err, file, encoding)
 		}
 	}
 	return err
@@ -80,7 +80,7 @@ func Open(kubeconfig string, contexts map[string]string, opts Options) (map[stri
 		return nil, fmt.Errorf("read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
 	}
 	if gone := missingFiles(rules.GetLoadingPrecedence()); len(raw.Contexts) == 0 && len(gone) > 0 {
-		return nil, fmt.Errorf("read the kubeconfig: there is no file %s", strings.Join(gone, " and no "))
+		return nil, fmt.Errorf("read kubeconfig: file not found: %s", strings.Join(gone, ", "))
 	}
 	masker, err := newMasker(opts.Random)
 	if err != nil {
@@ -127,7 +127,7 @@ func (o Options) withDefaults() Options {
 
 func open(raw clientcmdapi.Config, name, contextName string, opts Options) (*Cluster, error) {
 	if _, ok := raw.Contexts[contextName]; !ok {
-		return nil, fmt.Errorf("no such context; there are: %s", listed(slices.Sorted(maps.Keys(raw.Contexts))))
+		return nil, fmt.Errorf("no such context; available contexts: %s", listed(slices.Sorted(maps.Keys(raw.Contexts))))
 	}
 	if err := checkWhole(raw, raw.Contexts[contextName]); err != nil {
 		return nil, err

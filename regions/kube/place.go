@@ -19,11 +19,11 @@ import (
 
 // What keeps pods from nodes, beside regions.BarCordoned and the like.
 const (
-	barLabels = "without the labels that the pod asks for"
-	barVolume = "where its disk cannot be reached"
-	barZone   = "outside its zone, where its disk is taken to be"
-	barApart  = "with another pod that it keeps apart from"
-	barTaint  = "with a taint that it does not tolerate (%s)"
+	barLabels = "not matching the pod's node selector or affinity"
+	barVolume = "volume node affinity conflict"
+	barZone   = "outside the assumed availability zone of the pod's volume"
+	barApart  = "pod anti-affinity conflict"
+	barTaint  = "untolerated taint (%s)"
 )
 
 // ground is what decides where a pod can run.

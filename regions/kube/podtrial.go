@@ -107,11 +107,11 @@ func (c comparison) dryRunPod(ctx context.Context, namespace string, pod *corev1
 			metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}, FieldManager: ManagerQuorate})
 		return err
 	}
-	err := c.read(ctx, "try out a pod in namespace "+namespace, create)
+	err := c.read(ctx, "dry-run create a pod in namespace "+namespace, create)
 	if err != nil && strings.Contains(err.Error(), "error looking up service account") {
 		pod = pod.DeepCopy()
 		pod.Spec.ServiceAccountName, pod.Spec.DeprecatedServiceAccount = "", ""
-		err = c.read(ctx, "try out a pod in namespace "+namespace, create)
+		err = c.read(ctx, "dry-run create a pod in namespace "+namespace, create)
 	}
 	return admitted, err
 }
@@ -129,7 +129,8 @@ func (c comparison) demandsNothing(ctx context.Context, name string) error {
 }
 
 // errOwnLevel is why the one namespace that always exists says nothing about others.
-var errOwnLevel = notTried("the deployment's namespace does not exist yet, and namespace default has a Pod Security level of its own")
+var errOwnLevel = notTried("the deployment's namespace does not exist yet, and namespace default cannot be used for the check because " +
+	"it sets its own Pod Security level")
 
 type notTried string
 

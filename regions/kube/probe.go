@@ -53,7 +53,7 @@ type probeJobs struct {
 
 // StartProbe makes the Job. The probe must be ended even if this fails: an answer may have been lost.
 func (j probeJobs) StartProbe(ctx context.Context, p Probe) error {
-	return j.request(ctx, "make the probe "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
+	return j.request(ctx, "create probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
 		_, err := j.clientset.BatchV1().Jobs(p.Namespace).Create(ctx, p.job(), metav1.CreateOptions{FieldManager: ManagerQuorate})
 		return err
 	})
@@ -66,7 +66,7 @@ func (j probeJobs) ProbeState(ctx context.Context, p Probe) (ProbeState, error) 
 		return ProbeState{}, err
 	}
 	if len(pods) == 0 {
-		return ProbeState{Waits: "its pod, which the cluster has not made yet"}, nil
+		return ProbeState{Waits: "the pod has not been created yet"}, nil
 	}
 	return probeStateOf(&pods[0]), nil
 }
@@ -118,7 +118,7 @@ func joined(parts ...string) string {
 // EndProbe deletes the Job, and with it its pods. It is no error if there is none.
 func (j probeJobs) EndProbe(ctx context.Context, p Probe) error {
 	background, now := metav1.DeletePropagationBackground, int64(0)
-	err := j.repeated(ctx, "delete the probe "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
+	err := j.repeated(ctx, "delete probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
 		return j.clientset.BatchV1().Jobs(p.Namespace).Delete(ctx, p.Name,
 			metav1.DeleteOptions{PropagationPolicy: &background, GracePeriodSeconds: &now})
 	})
@@ -136,7 +136,7 @@ func (j probeJobs) ProbeLeft(ctx context.Context, p Probe) (int, error) {
 
 func (j probeJobs) probePods(ctx context.Context, p Probe) ([]corev1.Pod, error) {
 	var list *corev1.PodList
-	err := j.read(ctx, "list the pods of the probe "+p.Namespace+"/"+p.Name, func(ctx context.Context) (err error) {
+	err := j.read(ctx, "list pods of probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) (err error) {
 		list, err = j.clientset.CoreV1().Pods(p.Namespace).List(ctx, metav1.ListOptions{LabelSelector: batchv1.JobNameLabel + "=" + p.Name})
 		return err
 	})
@@ -152,7 +152,7 @@ func (j probeJobs) ExecProbe(ctx context.Context, p Probe, pod string, args []st
 		Namespace: p.Namespace, Pod: pod, Container: probeContainer, Argv: append([]string{quorateProgram}, args...),
 	})
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("cluster %s: quorate in pod %s/%s ended with code %d: %s", j.name, p.Namespace, pod, result.ExitCode,
+		err = fmt.Errorf("cluster %s: quorate in pod %s/%s exited with code %d: %s", j.name, p.Namespace, pod, result.ExitCode,
 			result.Stderr)
 	}
 	return result.Stdout, err

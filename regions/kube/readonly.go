@@ -7,7 +7,7 @@ import (
 )
 
 // readOnly is why CompareReadOnly makes no dry run.
-const readOnly = "read-only: without a dry run"
+const readOnly = "read-only mode: no server-side dry run"
 
 // CompareReadOnly is Compare that only reads (GET): each object is merged with the live one here, without what the API
 // server would fill in, and with ClientSide set. It cannot see conflicts, refusals, and what webhooks change.

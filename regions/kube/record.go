@@ -76,7 +76,7 @@ func (r records) editRecord(ctx context.Context, namespace, deployment string, e
 	}
 	data, err := encodeRecord(record, stored.Data)
 	if err != nil {
-		return fmt.Errorf("cluster %s: encode the record of %s: %w", r.name, deployment, err)
+		return fmt.Errorf("cluster %s: encode the state ConfigMap of %s: %w", r.name, deployment, err)
 	}
 	topologies := string(stored.BinaryData[keyTopologies]) != string(record.Topologies)
 	if stored.ResourceVersion != "" && maps.Equal(data, stored.Data) && !topologies {
@@ -136,8 +136,8 @@ func (r records) decodeRecord(stored *corev1.ConfigMap) (regions.Record, error) 
 		}
 		err := json.Unmarshal([]byte(stored.Data[key.name]), key.at)
 		if err != nil && key.only {
-			return regions.Record{}, fmt.Errorf("cluster %s: ConfigMap/%s/%s, key %s, is not what quorate wrote: %w (%s)",
-				r.name, stored.Namespace, stored.Name, key.name, err, repairAdvice(key.name))
+			return regions.Record{}, fmt.Errorf("cluster %s: state ConfigMap/%s/%s has an invalid value in key %s: %w (%s)", r.name,
+				stored.Namespace, stored.Name, key.name, err, repairAdvice(key.name))
 		}
 		if err != nil {
 			reflect.ValueOf(key.at).Elem().SetZero()
@@ -181,7 +181,7 @@ func encodeRecord(record regions.Record, stored map[string]string) (map[string]s
 // repairAdvice says how to repair a damaged key. Most describe only their own cluster, so another cluster's copy would be wrong.
 func repairAdvice(key string) string {
 	if key == keyDatabase {
-		return "restore it from a backup, or from the same ConfigMap of another cluster"
+		return "restore the key from a backup, or from the same ConfigMap in another cluster"
 	}
-	return "correct its JSON, or restore it from a backup of this cluster"
+	return "correct the JSON, or restore the key from a backup of this cluster"
 }

@@ -55,7 +55,7 @@ func (w writer) putManagers(
 		return nil, err
 	}
 	var after *unstructured.Unstructured
-	err = w.repeated(ctx, "take over the fields of "+t.ref.String(), func(ctx context.Context) (err error) {
+	err = w.repeated(ctx, "take field ownership of "+t.ref.String(), func(ctx context.Context) (err error) {
 		after, err = t.client.Patch(ctx, t.ref.Name, types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: ManagerQuorate})
 		return err
 	})

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -72,11 +73,14 @@ func (r removals) RemoveNamespace(ctx context.Context, name string) (why string,
 	if others := slices.DeleteFunc(managersOf(live), func(m string) bool {
 		return m == ManagerQuorate
 	}); len(others) > 0 || len(live.GetManagedFields()) == 0 {
-		return "it is not quorate's alone: " + strings.Join(others, ", "), nil
+		return "the namespace has field managers other than quorate: " + cmp.Or(strings.Join(others, ", "), "unknown"), nil
 	}
 	left, err := r.contents(ctx, name)
-	if err != nil || len(left) > 0 {
-		return strings.Join(left, ", "), err
+	if len(left) > 0 {
+		return "the namespace still contains " + strings.Join(left, ", "), err
+	}
+	if err != nil {
+		return "", err
 	}
 	return "", r.deleteSeen(ctx, t, live)
 }
@@ -85,7 +89,7 @@ func (r removals) RemoveNamespace(ctx context.Context, name string) (why string,
 func (r removals) contents(ctx context.Context, namespace string) ([]string, error) {
 	const shown = 3
 	var lists []*metav1.APIResourceList
-	err := r.read(ctx, "discover what can be in a namespace", func(ctx context.Context) (err error) {
+	err := r.read(ctx, "discover namespaced API resources", func(ctx context.Context) (err error) {
 		lists, err = r.clientset.Discovery().ServerPreferredNamespacedResourcesWithContext(ctx)
 		return err
 	})
@@ -163,7 +167,7 @@ func (r removals) ForgetLease(ctx context.Context, namespace, name string) error
 		return err
 	}
 	if holder, _, _ := unstructured.NestedString(live.Object, "spec", "holderIdentity"); holder != "" {
-		return fmt.Errorf("cluster %s: %s belongs to %s", r.name, t.ref, holder)
+		return fmt.Errorf("cluster %s: %s is held by %s", r.name, t.ref, holder)
 	}
 	return r.deleteSeen(ctx, t, live)
 }

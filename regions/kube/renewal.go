@@ -62,7 +62,7 @@ func NewRenewal(own *Cluster, mounted *Mounted, scope RenewalScope) *Renewal {
 func (r *Renewal) Run(ctx context.Context) {
 	wait.JitterUntilWithContext(ctx, func(ctx context.Context) {
 		if err := r.Look(ctx); err != nil && ctx.Err() == nil {
-			r.tell("", "the tokens for other clusters cannot be kept alive; a run, or quorate dns credentials, renews them", err)
+			r.tell("", "failed to renew the tokens for other clusters; run quorate apply or quorate dns credentials to renew them", err)
 		}
 	}, renewalEvery, 1, true)
 }
@@ -98,7 +98,7 @@ func (r *Renewal) publish(ctx context.Context) {
 	}
 	r.told = published{Seen: now, Credentials: maps.Clone(r.known.notes)}
 	if err := r.own.publish(ctx, r.secretScope(), r.known, now); err != nil {
-		r.log.Debug("cannot publish which credentials this cluster has", "error", err)
+		r.log.Debug("failed to publish this cluster's credential metadata", "error", err)
 	}
 }
 
@@ -131,16 +131,16 @@ func (r *Renewal) renew(ctx context.Context, cluster string) {
 	if !ours || r.known.entries[cluster] == nil || !r.due(issued, expires) {
 		return
 	}
-	err := errors.New("the present token has expired")
+	err := errors.New("the current token has expired")
 	if expires.After(r.scope.Now()) {
 		err = r.ask(ctx, cluster, namespace, note.Account)
 	}
 	if err != nil {
-		r.tell(cluster, "the token for a cluster cannot be renewed; a run, or quorate dns credentials, does", err)
+		r.tell(cluster, "failed to renew a cluster token; run quorate apply or quorate dns credentials to renew it", err)
 		return
 	}
 	delete(r.warned, cluster)
-	r.log.Info("the token for a cluster was renewed", "cluster", cluster, "expires", r.pending[cluster].Expires.UTC().Format(time.RFC3339))
+	r.log.Info("renewed a cluster token", "cluster", cluster, "expires", r.pending[cluster].Expires.UTC().Format(time.RFC3339))
 }
 
 func (r *Renewal) ask(ctx context.Context, cluster, namespace, account string) error {
@@ -182,7 +182,7 @@ func (r *Renewal) store(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("cluster %s: Secret/%s/%s changes again and again: %w", r.own.name, r.scope.Namespace,
+	return fmt.Errorf("cluster %s: update Secret/%s/%s: too many conflicts: %w", r.own.name, r.scope.Namespace,
 		regions.CredentialsName(r.scope.Deployment), ErrChanged)
 }
 

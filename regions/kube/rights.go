@@ -52,7 +52,7 @@ func (a accessReviews) lackingIn(
 	ctx context.Context, namespace string, wanted []regions.Right, lacking map[regions.Right]bool, mu *sync.Mutex,
 ) error {
 	var answer *authorizationv1.SelfSubjectRulesReview
-	err := a.read(ctx, "review our rights in namespace "+namespace, func(ctx context.Context) (err error) {
+	err := a.read(ctx, "check permissions in namespace "+namespace, func(ctx context.Context) (err error) {
 		answer, err = a.clientset.AuthorizationV1().SelfSubjectRulesReviews().Create(ctx, &authorizationv1.SelfSubjectRulesReview{
 			Spec: authorizationv1.SelfSubjectRulesReviewSpec{Namespace: namespace},
 		}, metav1.CreateOptions{})
@@ -85,7 +85,7 @@ func (a accessReviews) ask(ctx context.Context, r regions.Right, lacking map[reg
 			Namespace: r.Namespace, Verb: r.Verb, Group: r.Group, Resource: resource, Subresource: sub, Name: r.Name,
 		},
 	}}
-	err := a.read(ctx, "review the right to "+r.String(), func(ctx context.Context) (err error) {
+	err := a.read(ctx, "check permission to "+r.String(), func(ctx context.Context) (err error) {
 		review, err = a.clientset.AuthorizationV1().SelfSubjectAccessReviews().Create(ctx, review, metav1.CreateOptions{})
 		return err
 	})

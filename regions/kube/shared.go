@@ -67,8 +67,8 @@ func (s *SharedState) update(ctx context.Context, edit func([]byte) ([]byte, err
 	if len(data) <= maxSharedState {
 		return s.put(ctx, secret.ResourceVersion, data)
 	}
-	err = fmt.Errorf("cluster %s: Secret/%s/%s has room for %d bytes of it, and it has %d", s.own.name, s.scope.Namespace, secret.Name,
-		maxSharedState, len(data))
+	err = fmt.Errorf("cluster %s: the shared DNS state (%d bytes) exceeds the limit of %d bytes for Secret/%s/%s", s.own.name,
+		len(data), maxSharedState, s.scope.Namespace, secret.Name)
 	if len(present) > 0 { // it would grow old there, and still be used for answers
 		err = errors.Join(err, s.put(ctx, secret.ResourceVersion, []byte{}))
 	}

@@ -46,7 +46,7 @@ func (s statefulSets) InstallStatefulSet(ctx context.Context, object map[string]
 			return err
 		}
 	case live.GetDeletionTimestamp() != nil:
-		return fmt.Errorf("cluster %s: %s is being deleted: wait until it is gone, then run again", s.name, t.ref)
+		return fmt.Errorf("cluster %s: %s is being deleted: wait for the deletion to finish, then re-run the command", s.name, t.ref)
 	}
 	err = s.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
 		return s.splitManagers(ctx, t.ref, live, partition)
@@ -138,11 +138,11 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 		case live == nil:
 			return s.absent(t.ref)
 		case !rolloutOwned(live):
-			return fmt.Errorf("cluster %s: apply %s: %s does not own its replicas and partition: set them first", s.name, t.ref,
-				ManagerRollout)
+			return fmt.Errorf("cluster %s: apply %s: field manager %s does not own the replicas and partition fields, which must be set "+
+				"first", s.name, t.ref, ManagerRollout)
 		case !heldBack(live):
-			return fmt.Errorf("cluster %s: apply %s: its partition is below its replicas, so pods would restart at once: raise the "+
-				"partition first", s.name, t.ref)
+			return fmt.Errorf("cluster %s: apply %s: the rolling-update partition is below the replica count, so pods would restart "+
+				"immediately: raise the partition first", s.name, t.ref)
 		}
 		applied, err = s.takeOver(ctx, t, live, ApplyOptions{Manager: ManagerQuorate, TakeOver: true, Force: force})
 		return err
@@ -158,8 +158,8 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 // no harm to an overlay that says RollingUpdate or nothing; one that says OnDelete conflicts, as it should.
 func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string, error) {
 	if want.Replicas < 0 || want.Partition < 0 {
-		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: replicas %d and partition %d: neither can be negative",
-			s.name, namespace, name, want.Replicas, want.Partition)
+		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: replicas (%d) and partition (%d) must not be negative", s.name, namespace,
+			name, want.Replicas, want.Partition)
 	}
 	metadata := map[string]any{"name": name, "namespace": namespace}
 	if resourceVersion != "" {

@@ -24,14 +24,14 @@ func (o observer) zoneCopy(ctx context.Context, scope Scope, f facts, l listing)
 		}
 	}
 	if f.nodesSeen == "" {
-		return "", "nodes may not be listed"
+		return "", "no permission to list nodes"
 	}
 	i := slices.IndexFunc(f.nodes, func(n corev1.Node) bool { return n.Labels[corev1.LabelTopologyZone] != "" })
 	if i < 0 {
 		return "", "no node has label " + corev1.LabelTopologyZone
 	}
 	if scope.ReadOnly {
-		return "", "a dry run would tell, and nothing but reading is allowed"
+		return "", "the check needs a dry run, which read-only mode does not allow"
 	}
 	namespace := metav1.NamespaceDefault
 	if f.namespace {
@@ -40,7 +40,7 @@ func (o observer) zoneCopy(ctx context.Context, scope Scope, f facts, l listing)
 	admitted, err := o.admitted(ctx, namespace, f.nodes[i].Name)
 	switch {
 	case err != nil:
-		return "", fmt.Sprintf("a dry run of a pod in namespace %s: %v", namespace, err)
+		return "", fmt.Sprintf("the dry run of a pod in namespace %s failed: %v", namespace, err)
 	case admitted.Labels[corev1.LabelTopologyZone] == f.nodes[i].Labels[corev1.LabelTopologyZone]:
 		return regions.ZoneCopied, ""
 	}
@@ -50,7 +50,7 @@ func (o observer) zoneCopy(ctx context.Context, scope Scope, f facts, l listing)
 // admitted returns a pod on the node as the API server would store it; a dry run stores nothing.
 func (o observer) admitted(ctx context.Context, namespace, node string) (*corev1.Pod, error) {
 	var pod *corev1.Pod
-	err := o.read(ctx, "try out a pod on "+node, func(ctx context.Context) (err error) {
+	err := o.read(ctx, "dry-run create a pod on node "+node, func(ctx context.Context) (err error) {
 		pod, err = o.clientset.CoreV1().Pods(namespace).Create(ctx, zonePod(node), metav1.CreateOptions{
 			DryRun: []string{metav1.DryRunAll}, FieldManager: ManagerQuorate,
 		})

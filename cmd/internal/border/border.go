@@ -48,7 +48,7 @@ func realPath(name string) (string, error) {
 type Outside struct{ Tree string }
 
 // Error tells which work tree it is.
-func (e Outside) Error() string { return "leads out of the git work tree " + e.Tree }
+func (e Outside) Error() string { return "resolves to a path outside the git work tree " + e.Tree }
 
 // borderOf returns the git work tree that contains the topology; empty: there is none. A topology that comes through a pipe
 // lies nowhere, so the working directory counts.

@@ -17,7 +17,7 @@ type enclosure struct {
 }
 
 // errOfGit is the error of files that lie in a work tree, but are not part of it.
-var errOfGit = errors.New("belongs to git, which may keep a password or token there")
+var errOfGit = errors.New("is git metadata, which may contain passwords or tokens")
 
 // open opens the directory for one use of a file in it.
 func (e enclosure) open(use, name string) (*os.Root, error) {

@@ -14,7 +14,7 @@ import (
 // as what is wrong with it. Links that lie in no work tree are nobody's proposal.
 func Linked(file string, also []string) error {
 	if link, tree := linkOut(file, also); link != "" {
-		return fmt.Errorf("%s is reached by the link %s, which %w", file, link, Outside{tree})
+		return fmt.Errorf("%s is accessed through symlink %s, which %w", file, link, Outside{tree})
 	}
 	return nil
 }

@@ -81,7 +81,8 @@ func (p *Part) plan(ctx context.Context, looker looker, wish Wish, entry stub.En
 		p.refuse(err)
 	}
 	if configs.unseen != nil {
-		p.Edit.Notes = append(p.Edit.Notes, "it is not known whether NodeLocal DNSCache needs an entry as well: "+configs.unseen.Error())
+		p.Edit.Notes = append(p.Edit.Notes, "could not determine whether NodeLocal DNSCache also needs a stub domain entry: "+
+			configs.unseen.Error())
 	}
 	p.planCache(in, configs.cache)
 	return nil
@@ -107,7 +108,7 @@ func (p *Part) planCache(in stub.Input, config kube.ConfigMap) {
 type noConfigMap struct{ kube.ConfigMap }
 
 func (e noConfigMap) Error() string {
-	return fmt.Sprintf("there is no %s: correct --config-map", e.ConfigMap)
+	return fmt.Sprintf("%s not found: check the value of --config-map", e.ConfigMap)
 }
 
 // refuse notes that a configuration cannot be understood.

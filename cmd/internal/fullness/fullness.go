@@ -137,9 +137,9 @@ func (r *Report) addDisks(h Heard, pod regions.PodState, host string, tells bool
 	if len(r.Disks) > before {
 		return
 	}
-	why := cmp.Or(node.Problem, "the kubelets have no figures for these volumes")
+	why := cmp.Or(node.Problem, "the kubelet reports no statistics for these volumes")
 	if pod.Phase != "Running" {
-		why = "no pod runs there"
+		why = "the pod is not running"
 	}
 	if tells {
 		why = cmp.Or(h.DatabaseProblem, unlisted) + ", and " + why
@@ -147,7 +147,7 @@ func (r *Report) addDisks(h Heard, pod regions.PodState, host string, tells bool
 	r.miss(OfDisk, pod.ID, why)
 }
 
-const unlisted = "the database has no figures"
+const unlisted = "the database reports no usage statistics"
 
 // addQuota adds the figure of one member, or why there is none. It returns what the member said, if it did.
 func (r *Report) addQuota(h Heard, id regions.ReplicaID, host string) []answers.Space {
@@ -159,14 +159,14 @@ func (r *Report) addQuota(h Heard, id regions.ReplicaID, host string) []answers.
 	if m := h.Members[at]; m.Quota > 0 {
 		r.Quotas = append(r.Quotas, Figure{ID: id, Used: m.Size, Of: m.Quota, Percent: percent(m.Size, m.Quota), InUse: m.InUse})
 	} else {
-		r.miss(OfQuota, id, "the database does not say what its quota is")
+		r.miss(OfQuota, id, "the database does not report its quota")
 	}
 	return h.Members[at : at+1]
 }
 
 // addSilent notes and returns the replicas of clusters that did not answer.
 func (r *Report) addSilent(t *regions.Topology, silent []string, quotas bool) []regions.ReplicaID {
-	const why = "the cluster does not answer"
+	const why = "the cluster is unreachable"
 	var out []regions.ReplicaID
 	for _, replica := range t.Replicas() {
 		if !slices.Contains(silent, replica.ID.Cluster) {

@@ -54,10 +54,10 @@ func (k keeping) follows(found certificates.Authorities, generation int) error {
 	switch {
 	case next == nil:
 	case found.Next != nil && !found.Next.Equal(next):
-		return errors.New("the replicas are still moving to another certificate authority: run `quorate certs rotate --ca` " +
-			"without one of your own, to finish that first")
+		return errors.New("a rotation to a different CA is still in progress: finish it first by running `quorate certs rotate --ca` " +
+			"without supplying your own CA")
 	case certificates.Move(generation) == certificates.MoveTrustBoth && next.Equal(found.Present):
-		return errors.New("this certificate authority is the present one: name another one to replace it")
+		return errors.New("the supplied CA is already the current CA: supply a different CA to rotate to")
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (k keeping) spread(ctx context.Context, found certificates.Authorities, cop
 			continue
 		}
 		if err := k.Keepers[cluster].KeepCA(ctx, k.Topology.Metadata.Name, content); err != nil {
-			return fmt.Errorf("keep the certificate authority in %s too: %w", cluster, err)
+			return fmt.Errorf("copy the CA to %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -102,9 +102,8 @@ func (k keeping) read(
 	}
 	newest, one, other, ok := certificates.Newest(kept)
 	if !ok {
-		return newest, nil, nil, fmt.Errorf("%s and %s keep different certificate authorities in Secret %s: delete the one that did not "+
-			"issue the replicas' certificates",
-			keepers[one], keepers[other], regions.CAName(k.Topology.Metadata.Name))
+		return newest, nil, nil, fmt.Errorf("%s and %s store different CAs in Secret %s: delete the Secret whose CA did not issue the "+
+			"replicas' certificates", keepers[one], keepers[other], regions.CAName(k.Topology.Metadata.Name))
 	}
 	return newest, copies, silent, nil
 }
@@ -118,7 +117,7 @@ type keeperAnswer struct {
 func (k keeping) readOne(ctx context.Context, cluster string) (keeperAnswer, error) {
 	content, err := k.Keepers[cluster].ReadCA(ctx, k.Topology.Metadata.Name)
 	if err != nil {
-		err = fmt.Errorf("read the certificate authority: %w", err)
+		err = fmt.Errorf("read the CA: %w", err)
 		if _, unreachable := errors.AsType[*kube.Unreachable](err); unreachable {
 			return keeperAnswer{silent: err}, nil
 		}
@@ -126,8 +125,7 @@ func (k keeping) readOne(ctx context.Context, cluster string) (keeperAnswer, err
 	}
 	found, err := certificates.ReadAuthorities(content)
 	if err != nil {
-		return keeperAnswer{}, fmt.Errorf("read the certificate authority from Secret %s of %s: %w",
-			regions.CAName(k.Topology.Metadata.Name), cluster, err)
+		return keeperAnswer{}, fmt.Errorf("read the CA from Secret %s in %s: %w", regions.CAName(k.Topology.Metadata.Name), cluster, err)
 	}
 	return keeperAnswer{kept: found}, nil
 }

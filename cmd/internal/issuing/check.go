@@ -39,7 +39,7 @@ func (p Certificates) Check(ctx context.Context, observed []planner.Observation)
 			c := Checked{Replica: pod.ID}
 			// an adopted deployment has its certificates from elsewhere
 			if p.Topology.MountsCertificates() && planner.RunsInsecurely(p.Topology, state, pod) {
-				c.Problem = "was started without a certificate: `quorate apply` restarts it with one"
+				c.Problem = "was started without a certificate: run `quorate apply` to restart the replica with TLS"
 			}
 			out = append(out, c)
 		}
@@ -52,7 +52,7 @@ func (p Certificates) Check(ctx context.Context, observed []planner.Observation)
 		group.Go(func() {
 			chain, err := p.ShownChain(ctx, out[i].Replica)
 			if err != nil {
-				out[i].Problem = "could not be asked: " + err.Error()
+				out[i].Problem = "could not be checked: " + err.Error()
 				return
 			}
 			ends, problem := p.judge(states, chain, out[i].Replica, names)
@@ -88,8 +88,7 @@ func distrust(ca planner.CA, id regions.ReplicaID, witnesses []certificates.Witn
 	if ca.Kept == "" || own.Trusted == "" || own.Includes(ca.Kept) {
 		return ""
 	}
-	return "is of another certificate authority than the one that is kept in " + strings.Join(ca.KeptIn, ", ") +
-		", which the replica does not trust"
+	return "was not issued by the CA stored in " + strings.Join(ca.KeptIn, ", ") + ", and the replica does not trust that CA"
 }
 
 // judge checks what a replica showed against what the replicas of each cluster trust, and against every name that leads to
@@ -112,10 +111,10 @@ func (p Certificates) judge(
 	for _, want := range p.shown(id.Cluster, chain[0]) {
 		files := certificates.Held{Chains: map[string]string{want.File: string(certificates.Encode(chain))}}
 		for _, state := range states {
-			as := " (as the replicas of " + state.Cluster + " see it)"
+			as := " (checked against the CA bundle of " + state.Cluster + ")"
 			switch files.Trusted = state.Certificates.Trusted; {
 			case files.Trusted == "" && p.Topology.MountsCertificates():
-				return ends, "cannot be checked: nobody says whom the replicas of " + state.Cluster + " trust"
+				return ends, "cannot be checked: the CA bundle trusted by the replicas in " + state.Cluster + " is unknown"
 			case files.Trusted == "": // with your own base only the pods may have it, and their images may not be able to print it
 				files.Trusted, as = string(certificates.Encode(chain[min(1, len(chain)-1):])), ""
 			}

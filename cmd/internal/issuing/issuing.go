@@ -147,8 +147,8 @@ func (p Certificates) issue(cluster string, by *certificates.CA, trusted []byte)
 		}
 		files.Chains[want.File] = string(pair.Certificate)
 		if why := files.Problem(want, nil, p.Now()); why != "" {
-			return nil, failure.Advise(fmt.Errorf("the certificate authority cannot issue %s of %s: it %s", want.File, cluster, why),
-				"replace it with `quorate certs rotate --ca`")
+			return nil, failure.Advise(fmt.Errorf("the CA cannot issue %s for %s: the resulting certificate %s", want.File, cluster, why),
+				"rotate the CA with `quorate certs rotate --ca`")
 		}
 		issued = append(issued, kube.Certificate{File: want.File, Chain: pair.Certificate, Key: pair.Key()})
 	}
@@ -188,7 +188,7 @@ func (p Certificates) shownAt(ctx context.Context, id regions.ReplicaID, name st
 	})
 	// A server that wants a certificate of the client may end the handshake after it has shown its own.
 	if err := client.HandshakeContext(ctx); len(shown) == 0 {
-		return nil, fmt.Errorf("a TLS handshake with %s at port %d: %w", id, port, err)
+		return nil, fmt.Errorf("TLS handshake with %s on port %d: %w", id, port, err)
 	}
 	return shown, nil
 }
@@ -207,7 +207,7 @@ func serverChain(facts profiles.Certificates, state regions.CertificatesState) (
 			return chain, nil
 		}
 	}
-	return nil, errors.New("no certificate of the replicas is on record")
+	return nil, errors.New("no server certificate is recorded for the replicas")
 }
 
 // IssueClient makes a certificate for a person or a program that uses the database, and returns it with the authorities by
@@ -221,7 +221,7 @@ func (p Certificates) IssueClient(ctx context.Context, user string) (client cert
 	found, _, silent, err := keepers.read(ctx, clustersOf(told))
 	if err == nil && found.Present == nil {
 		_, lost := keepers.lost(ctx)
-		err = cmp.Or(silent, lost, failure.Advise(failure.Invalid(errors.New("the deployment has no certificate authority yet")),
+		err = cmp.Or(silent, lost, failure.Advise(failure.Invalid(errors.New("the deployment has no CA yet")),
 			"run `quorate apply` first"))
 	}
 	if err != nil {
@@ -229,14 +229,14 @@ func (p Certificates) IssueClient(ctx context.Context, user string) (client cert
 	}
 	lowest, highest := certificates.Generations(told)
 	if lowest < highest && certificates.Move(highest) == certificates.MoveTrustBoth {
-		return client, nil, failure.Advise(failure.Invalid(errors.New("the next certificate authority is not trusted in all clusters yet, "+
-			"and a certificate of the present one would not last")),
-			"run `quorate certs rotate --ca` again: it continues")
+		return client, nil, failure.Advise(failure.Invalid(errors.New("a CA rotation is in progress: the new CA is not trusted in all "+
+			"clusters yet, and a certificate from the current CA would soon stop working")),
+			"re-run `quorate certs rotate --ca` to resume the rotation")
 	}
 	issuer, trusted := found.ForClients(lowest)
 	if issuer.Ended(p.Now()) {
-		return client, nil, failure.Advise(failure.Invalid(errors.New("the certificate authority has ended")),
-			"replace it with `quorate certs rotate --ca`")
+		return client, nil, failure.Advise(failure.Invalid(errors.New("the CA has expired")),
+			"rotate the CA with `quorate certs rotate --ca`")
 	}
 	client, err = issuer.Issue(certificates.Wanted{File: "client." + user, User: user, Client: true}, p.Now(), rand.Reader)
 	return client, trusted, err
@@ -254,7 +254,7 @@ func (p Certificates) told(ctx context.Context, clusters []string) ([]regions.Cl
 func (p Certificates) Suits(next *certificates.CA) error {
 	for _, c := range p.Topology.OrderedClusters() {
 		if _, err := p.issue(c.Name, next, next.Certificate()); err != nil {
-			return failure.Invalid(fmt.Errorf("your certificate authority cannot be used: %w", err))
+			return failure.Invalid(fmt.Errorf("the supplied CA cannot be used: %w", err))
 		}
 	}
 	return nil

@@ -29,7 +29,7 @@ func (p Certificates) KeepWithout(ctx context.Context, leaver string) error {
 	}
 	after, _, silent, err := k.read(ctx, names)
 	if err == nil && (after.Present == nil || !after.Same(found)) {
-		err = fmt.Errorf("no cluster that stays is seen to keep the certificate authority, so %s keeps its key", leaver)
+		err = fmt.Errorf("could not confirm that a remaining cluster stores the CA, so the CA key in %s was not deleted", leaver)
 	}
 	return errors.Join(err, silent)
 }

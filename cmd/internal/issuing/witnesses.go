@@ -87,7 +87,7 @@ func (p Certificates) witnesses(ctx context.Context, states []regions.ClusterSta
 func (p Certificates) testimony(ctx context.Context, id regions.ReplicaID) certificates.Witness {
 	out := certificates.Witness{Cluster: id.Cluster, Replica: id.Pod()}
 	if p.ReadOnly {
-		out.Silent = "it is not asked by --read-only"
+		out.Silent = "not queried because of --read-only"
 		return out
 	}
 	ctx, cancel := context.WithTimeout(ctx, askingPatience)
@@ -123,7 +123,7 @@ func (p Certificates) printedFile(ctx context.Context, id regions.ReplicaID, nam
 	file := path.Join(p.Topology.CertificatesDirectory(), name)
 	result, err := p.Exec(ctx, id, append(append([]string{}, facts.Print...), file))
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("%s: print %s: exit %d: %s", id, file, result.ExitCode, strings.TrimSpace(result.Stderr))
+		err = fmt.Errorf("%s: read %s: exit code %d: %s", id, file, result.ExitCode, strings.TrimSpace(result.Stderr))
 	}
 	if err != nil {
 		return "", err

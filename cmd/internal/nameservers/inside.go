@@ -72,7 +72,7 @@ func (p reachable) DialNameServer(ctx context.Context, cluster string, pod kube.
 }
 
 // errSilent is the error of a cluster that does not answer: its name server cannot be asked.
-var errSilent = errors.New("does not answer")
+var errSilent = errors.New("is unreachable")
 
 func newInside(t *regions.Topology, clusters []string, reach podReacher, now func() time.Time) *inside {
 	in := &inside{topology: t, clusters: clusters, reach: reach, now: now, sighted: map[string]*sighting{}}
@@ -110,7 +110,7 @@ func (in *inside) ask(ctx context.Context, name string) ([]Answer, error) {
 	case problems.ErrorOrNil() != nil:
 		return nil, inOneLine(problems)
 	case len(out) == 0 && silent != nil:
-		return nil, fmt.Errorf("no cluster answers, so the name servers inside the clusters cannot be asked: %w", inOneLine(silent))
+		return nil, fmt.Errorf("cannot query the in-cluster DNS servers, because no cluster is reachable: %w", inOneLine(silent))
 	}
 	return out, nil
 }
@@ -186,8 +186,8 @@ func (in *inside) knows(ctx context.Context, cluster string, pod kube.NameServer
 			return fmt.Errorf("%s: %w", in.label(cluster, pod), err)
 		}
 		if answer.Rcode == "SERVFAIL" {
-			return fmt.Errorf("%s has not read %s yet (a pod sees new credentials after up to two minutes; if it takes longer, check "+
-				"whether the pod can reach that API server)", in.label(cluster, pod), other)
+			return fmt.Errorf("%s has not synced with cluster %s yet (new credentials take up to two minutes to reach a pod; after "+
+				"that, check that the pod can reach the API server of %s)", in.label(cluster, pod), other, other)
 		}
 	}
 	return nil
@@ -203,7 +203,7 @@ func (in *inside) converse(ctx context.Context, cluster string, pod kube.NameSer
 }
 
 func (in *inside) label(cluster string, pod kube.NameServerPod) string {
-	return "the name server " + cluster + "/" + pod.Name
+	return "DNS server " + cluster + "/" + pod.Name
 }
 
 // pods returns the ready pods of a cluster, as seen at most maxAge ago; at least one.
@@ -227,7 +227,7 @@ func (in *inside) pods(ctx context.Context, cluster string, maxAge time.Duration
 		}
 	}
 	if s.err == nil && len(s.pods) == 0 {
-		return nil, fmt.Errorf("no replica of the name server inside %s is ready", cluster)
+		return nil, fmt.Errorf("no DNS server pod is ready in %s", cluster)
 	}
 	return s.pods, s.err
 }

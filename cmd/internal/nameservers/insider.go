@@ -45,10 +45,10 @@ func (in *Insider) Ready() error {
 // unready returns why the name server is not ready now. The caller must have locked mu.
 func (in *Insider) unready() error {
 	if _, err := in.Slots.Known(); err != nil && !in.Slots.HasRead(in.Own) {
-		return fmt.Errorf("the record of cluster %s has not been read yet", in.Own)
+		return fmt.Errorf("the state ConfigMap of cluster %s has not been read yet", in.Own)
 	}
 	if in.awaits(in.Own) {
-		return fmt.Errorf("the EndpointSlices of cluster %s have not been read yet", in.Own)
+		return fmt.Errorf("the EndpointSlices of cluster %s have not synced yet", in.Own)
 	}
 	if in.ownRead.IsZero() {
 		in.ownRead = in.Now()
@@ -59,7 +59,7 @@ func (in *Insider) unready() error {
 	for _, c := range in.Topology.OrderedClusters() {
 		_, _, err := in.Ways[c.Name]()
 		if err == nil && in.awaits(c.Name) {
-			return fmt.Errorf("cluster %s is being read", c.Name)
+			return fmt.Errorf("cluster %s is still syncing", c.Name)
 		}
 	}
 	return nil

@@ -28,7 +28,7 @@ const (
 // replicaVantage asks in the first ready replica of a cluster.
 func (z Zone) replicaVantage(o planner.Observation) matrix.Vantage {
 	addresses := func(q matrix.Question) bool { return q.Kind == matrix.ForAddresses } // no tool that images have asks for others
-	v := matrix.Vantage{Kind: matrix.FromReplica, Label: "inside " + o.Cluster, Parallel: lookupsAtOnce, Asks: addresses}
+	v := matrix.Vantage{Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: lookupsAtOnce, Asks: addresses}
 	for _, pod := range o.State.Pods {
 		if pod.Up() {
 			v.Label += " (" + pod.ID.Pod() + ")"
@@ -41,7 +41,7 @@ func (z Zone) replicaVantage(o planner.Observation) matrix.Vantage {
 		}
 	}
 	v.Ask = func(context.Context, matrix.Question) ([]string, error) {
-		return nil, fmt.Errorf("%w: no replica there is ready, so none can look up names", matrix.ErrCannotAsk)
+		return nil, fmt.Errorf("%w: the cluster has no ready replica to run DNS lookups from", matrix.ErrCannotAsk)
 	}
 	return v
 }
@@ -80,7 +80,7 @@ func toldByGetent(result rollout.ExecResult, err error) ([]string, error) {
 	case result.ExitCode == notFoundGetent:
 		return nil, nil
 	default:
-		return nil, fmt.Errorf("%w: getent ended with code %d: %s", matrix.ErrCannotAsk, result.ExitCode,
+		return nil, fmt.Errorf("%w: getent exited with code %d: %s", matrix.ErrCannotAsk, result.ExitCode,
 			regions.OneLine(strings.TrimSpace(result.Stderr)))
 	}
 }
@@ -92,7 +92,7 @@ func toldByNslookup(result rollout.ExecResult) ([]string, error) {
 	if result.ExitCode == 0 || len(addresses) > 0 || containsAny(said, "NXDOMAIN", "No answer", "No such", "can't resolve") {
 		return addresses, nil
 	}
-	err := fmt.Errorf("nslookup ended with code %d: %s", result.ExitCode, strings.Join(strings.Fields(said), " "))
+	err := fmt.Errorf("nslookup exited with code %d: %s", result.ExitCode, strings.Join(strings.Fields(said), " "))
 	if containsAny(said, "timed out", "no servers could be reached", "refused") && !strings.Contains(said, "REFUSED") {
 		return nil, matrix.CannotAsk(err)
 	}

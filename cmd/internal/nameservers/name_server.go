@@ -90,7 +90,7 @@ func (a Client) ask(ctx context.Context, server, name string) (query.Answer, err
 // Answers asks every ready replica of the name server inside the cluster.
 func (a Client) Answers(ctx context.Context, cluster string) error {
 	if a.inside == nil {
-		return errors.New("the topology does not run a name server inside its clusters")
+		return errors.New("the topology has no in-cluster DNS server")
 	}
 	return a.inside.answers(ctx, cluster)
 }
@@ -98,11 +98,11 @@ func (a Client) Answers(ctx context.Context, cluster string) error {
 // agreed returns the addresses that all of them answer.
 func agreed(all []Answer) ([]string, error) {
 	if len(all) == 0 {
-		return nil, errors.New("the topology names no name server, so nobody can be asked for names")
+		return nil, errors.New("cannot check DNS records: the topology specifies no DNS server")
 	}
 	for _, other := range all[1:] {
 		if !slices.Equal(other.addresses, all[0].addresses) {
-			return nil, fmt.Errorf("%s answers %s, %s answers %s", all[0].server, listed(all[0].addresses), other.server,
+			return nil, fmt.Errorf("%s returns %s, but %s returns %s", all[0].server, listed(all[0].addresses), other.server,
 				listed(other.addresses))
 		}
 	}
@@ -130,10 +130,10 @@ type provesNothing struct{ error }
 // proves returns nil for an answer that speaks for the zone.
 func proves(server, name string, authoritative bool, rcode string) error {
 	if !authoritative {
-		return provesNothing{fmt.Errorf("%s does not answer %s as a name server of the zone (%s)", server, name, rcode)}
+		return provesNothing{fmt.Errorf("%s is not authoritative for %s (%s)", server, name, rcode)}
 	}
 	if rcode != "NOERROR" && rcode != "NXDOMAIN" {
-		return provesNothing{fmt.Errorf("%s answers %s with %s", server, name, rcode)}
+		return provesNothing{fmt.Errorf("%s returns %s for %s", server, rcode, name)}
 	}
 	return nil
 }
@@ -156,19 +156,19 @@ func (z Zone) Standing(answering []string) (Client, string, bool) {
 	out := Client{servers: z.Topology.NameServers(), partial: len(answering) < len(z.names())}
 	var where []string
 	if len(out.servers) > 0 {
-		where = append(where, "at "+strings.Join(out.servers, ", "))
+		where = append(where, "DNS servers at "+strings.Join(out.servers, ", "))
 	}
 	if z.Topology.NameServerInCluster() != nil {
 		out.inside = z.inside(answering) // each question to a silent cluster would take its time
-		where = append(where, "inside "+strings.Join(z.names(), ", "))
+		where = append(where, "the in-cluster DNS servers of "+strings.Join(z.names(), ", "))
 	}
-	return out, "names are checked " + strings.Join(where, " and "), len(where) > 0
+	return out, "DNS records are checked against " + strings.Join(where, " and "), len(where) > 0
 }
 
 // Own starts a name server in this process, which watches these clusters. The text says where it is; the returned function ends it.
 func (z Zone) Own(ctx context.Context, slots []regions.ReplicaID, clusters []string) (Client, string, func() error, error) {
 	failed := func(err error) (Client, string, func() error, error) {
-		return Client{}, "", nil, fmt.Errorf("start the name server of %s: %w", z.Topology.Spec.DNS.Zone, err)
+		return Client{}, "", nil, fmt.Errorf("start the DNS server for %s: %w", z.Topology.Spec.DNS.Zone, err)
 	}
 	server, err := z.Server(ctx, slots, clusters)
 	if err != nil {
@@ -182,5 +182,5 @@ func (z Zone) Own(ctx context.Context, slots []regions.ReplicaID, clusters []str
 	if err != nil {
 		return Client{}, "", nil, err
 	}
-	return Client{servers: []string{address}}, fmt.Sprintf("this process alone serves the names, at %s", address), end, nil
+	return Client{servers: []string{address}}, fmt.Sprintf("DNS records are served only by this process, at %s", address), end, nil
 }

@@ -44,18 +44,19 @@ func (u unreadRecords) list(separator string, describe func(unreadRecord) string
 func (r *RecordedSlots) tell(told *serve.Told, err error) {
 	if err == nil {
 		if *told != (serve.Told{}) {
-			r.log.Warn("the replicas that the seed names belong to are known again") // as loud as the failure
+			r.log.Warn("seed DNS name assignments are readable again") // as loud as the failure
 		}
 		*told = serve.Told{}
 		return
 	}
 	unread, _ := errors.AsType[unreadRecords](err)
-	why := unread.list(", ", func(r unreadRecord) string { return r.cluster + " " + kube.Brief(r.err) })
+	why := unread.list(", ", func(r unreadRecord) string { return r.cluster + ": " + kube.Brief(r.err) })
 	switch whole, brief, lasts := told.Next(why, r.now()); {
 	case whole:
-		r.log.Warn("it cannot be read which replicas the seed names belong to; the seed names stay as they are", "error", err)
+		r.log.Warn("cannot read the seed DNS name assignments from any state ConfigMap; leaving the seed DNS records unchanged",
+			"error", err)
 	case brief:
 		clusters := unread.list(", ", func(r unreadRecord) string { return r.cluster })
-		r.log.Warn("it still cannot be read which replicas the seed names belong to", "unread", clusters, "for", lasts)
+		r.log.Warn("still cannot read the seed DNS name assignments", "unread", clusters, "for", lasts)
 	}
 }

@@ -55,7 +55,7 @@ func (r *rekeyed) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) 
 func (r *rekeyed) now() dns.Provider {
 	opened, warnings, err := r.open()
 	if err != nil {
-		return r.take(nil, []string{"the keys cannot be read again, so the former ones stay in use: " + err.Error()})
+		return r.take(nil, []string{"failed to reload the TSIG keys; keeping the previous keys: " + err.Error()})
 	}
 	return r.take(opened, warnings)
 }

@@ -115,7 +115,7 @@ func (z Zone) key(env func(string) string, s keySource) (rfc2136.Key, []string, 
 		key, warnings, err = keyOfEnvironment(env, s)
 	}
 	if err == nil && s.algorithm != "" && key.Algorithm != s.algorithm {
-		err = fmt.Errorf("the key is for %s, but the topology says %s", key.Algorithm, s.algorithm)
+		err = fmt.Errorf("the key uses algorithm %s, but the topology specifies %s", key.Algorithm, s.algorithm)
 	}
 	if err != nil {
 		return rfc2136.Key{}, nil, fmt.Errorf("%s: %w", at, err)
@@ -138,11 +138,11 @@ func ReadKeyFile(file, name string) (rfc2136.Key, []string, error) {
 func keyOfEnvironment(env func(string) string, s keySource) (rfc2136.Key, []string, error) {
 	value := env(s.env)
 	if value == "" {
-		return rfc2136.Key{}, nil, fmt.Errorf("the environment variable %s is not set", s.env)
+		return rfc2136.Key{}, nil, fmt.Errorf("environment variable %s is not set", s.env)
 	}
 	key, err := rfc2136.ParseKeyValue(value, s.name, s.algorithm)
 	if err != nil {
-		return rfc2136.Key{}, nil, fmt.Errorf("the environment variable %s: %w", s.env, err)
+		return rfc2136.Key{}, nil, fmt.Errorf("environment variable %s: %w", s.env, err)
 	}
 	return key, key.Warnings(), nil
 }

@@ -40,7 +40,7 @@ func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromC
 		}
 		ask := askServer(query.Client{}, server, proven)
 		out = append(out, matrix.Vantage{
-			Kind: matrix.FromAuthority, Label: "authority " + server, Parallel: asksAtOnce, Ask: ask, Asks: speaks,
+			Kind: matrix.FromAuthority, Label: "DNS server " + server, Parallel: asksAtOnce, Ask: ask, Asks: speaks,
 		})
 	}
 	if z.Topology.NameServerInCluster() != nil {
@@ -51,7 +51,7 @@ func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromC
 			}
 			speaks := func(q matrix.Question) bool { return q.Zone == "" }
 			out = append(out, matrix.Vantage{
-				Kind: matrix.FromAuthority, Label: "authority inside " + o.Cluster, Parallel: lookupsAtOnce, Asks: speaks,
+				Kind: matrix.FromAuthority, Label: "DNS server in " + o.Cluster, Parallel: lookupsAtOnce, Asks: speaks,
 				Ask: askInside(inside, o.Cluster),
 			})
 		}
@@ -148,7 +148,7 @@ func askStream(ctx context.Context, stream net.Conn, label string, q matrix.Ques
 // resolves returns why a resolver's answer is none.
 func resolves(_ string, answer query.Records) error {
 	if answer.Rcode != "NOERROR" && answer.Rcode != "NXDOMAIN" {
-		return fmt.Errorf("it answers %s", answer.Rcode)
+		return fmt.Errorf("the resolver returned %s", answer.Rcode)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func (z Zone) waitSynced(ctx context.Context, server *serve.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	quiet := time.AfterFunc(syncQuiet, func() {
-		fmt.Fprintf(z.Narration, "waiting until every cluster's endpoints are read, at most %s\n", syncTimeout)
+		fmt.Fprintf(z.Narration, "waiting up to %s for the endpoints of all clusters to sync\n", syncTimeout)
 	})
 	defer quiet.Stop()
 	return server.WaitSynced(ctx)

@@ -123,11 +123,11 @@ func (p *prober) each(do func(cluster string) *preflight.Probe) map[string]*pref
 func (p *prober) fromPods(ctx context.Context, o Options) (found map[string]*preflight.Probe, err error) {
 	id := make([]byte, 4)
 	if _, err := io.ReadFull(p.Random, id); err != nil {
-		return nil, fmt.Errorf("make a name for the probe: %w", err)
+		return nil, fmt.Errorf("generate a name for the probe Job: %w", err)
 	}
 	name := "quorate-preflight-" + hex.EncodeToString(id)
 	defer func() { err = errors.Join(err, p.end(ctx, name)) }()
-	fmt.Fprintf(p.Narration, "starting a pod of image %s in every cluster (job %s), for at most %s\n", o.Image, name, o.Within)
+	fmt.Fprintf(p.Narration, "starting a network probe pod in every cluster (image %s, Job %s, timeout %s)\n", o.Image, name, o.Within)
 	var mu sync.Mutex
 	running := map[string]kube.ProbeState{}
 	found = p.each(func(cluster string) *preflight.Probe {
@@ -181,8 +181,8 @@ func (p *prober) start(ctx context.Context, name string, job kube.Probe, o Optio
 	problem := func(format string, args ...any) *preflight.Probe {
 		return &preflight.Probe{
 			Problem: fmt.Sprintf(format, args...),
-			Mend: "make sure that a pod with image " + o.Image + " can run in namespace " + job.Namespace +
-				"; quorate rbac --mode probe prints the rights",
+			Mend: "make sure that a pod with image " + o.Image + " can run in namespace " + job.Namespace + "; quorate rbac --mode " +
+				"probe prints the required permissions",
 		}
 	}
 	if err := cluster.StartProbe(ctx, job); err != nil {
@@ -190,18 +190,18 @@ func (p *prober) start(ctx context.Context, name string, job kube.Probe, o Optio
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.refused[name] = errors.As(err, &forbidden)
-		return kube.ProbeState{}, problem("the pod for the network check could not be started: %v", err)
+		return kube.ProbeState{}, problem("could not start the network probe pod: %v", err)
 	}
 	state, err := p.listening(ctx, cluster, job, o.Within)
 	switch {
 	case state.Ended != "":
-		return state, problem("the pod for the network check ended at once: %s", state.Ended)
+		return state, problem("the network probe pod exited immediately: %s", state.Ended)
 	case state.Address != "" && ctx.Err() == nil:
 		return state, nil
 	case err != nil && state.Waits != "":
-		return state, problem("the pod for the network check does not run after %s: %s", o.Within, state.Waits)
+		return state, problem("the network probe pod is not running after %s: %s", o.Within, state.Waits)
 	case err != nil:
-		return state, problem("the pod for the network check does not run: %v", err)
+		return state, problem("the network probe pod is not running: %v", err)
 	}
 	return state, nil
 }
@@ -239,8 +239,8 @@ func (p *prober) ask(ctx context.Context, cluster string, job kube.Probe, pod st
 	out, err := p.Clusters[cluster].ExecProbe(ctx, job, pod, args)
 	if err != nil {
 		return &preflight.Probe{
-			Problem: "the pod could not check the network: " + err.Error(),
-			Mend:    "use an image with this version of quorate; quorate rbac --mode probe prints the rights",
+			Problem: "could not run the network check from the probe pod: " + err.Error(),
+			Mend:    "use an image with this version of quorate; quorate rbac --mode probe prints the required permissions",
 		}
 	}
 	return preflight.Learned(cluster, "pod "+pod, asked, preflight.ReadAnswers(out))
@@ -248,7 +248,7 @@ func (p *prober) ask(ctx context.Context, cluster string, job kube.Probe, pod st
 
 // end removes the pods of all clusters and waits until they are gone, also after an interrupt.
 func (p *prober) end(ctx context.Context, name string) error {
-	fmt.Fprintln(p.Narration, "removing the pods of the network check")
+	fmt.Fprintln(p.Narration, "deleting the network probe pods")
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endsWithin)
 	defer cancel()
 	var mu sync.Mutex
@@ -268,9 +268,9 @@ func (p *prober) end(ctx context.Context, name string) error {
 		if err != nil {
 			mu.Lock()
 			defer mu.Unlock()
-			errs = append(errs, fmt.Errorf("cluster %s: it is not certain that the pod of the network check has ended: %w; the cluster "+
-				"removes it by itself; to remove it now: kubectl --context %s -n %s delete job %s",
-				cluster, err, p.contextOf(cluster), job.Namespace, name))
+			errs = append(errs, fmt.Errorf("cluster %s: could not confirm that the network probe pod was deleted: %w; Kubernetes will "+
+				"delete it automatically; to delete it now, run: kubectl --context %s -n %s delete job %s", cluster, err,
+				p.contextOf(cluster), job.Namespace, name))
 		}
 		return nil
 	})

@@ -85,8 +85,8 @@ func (p *prober) fromReplicas(ctx context.Context) map[string]*preflight.Probe {
 		replica, ready := from[cluster]
 		if !ready {
 			return &preflight.Probe{
-				Doubt: true, Problem: "no replica is ready here, so none can check the network",
-				Mend: "use pods of their own for the check: --probe-image",
+				Doubt: true, Problem: "the cluster has no ready replica to run the network check from",
+				Mend: "pass --probe-image to run the check from dedicated probe pods",
 			}
 		}
 		return p.askReplica(ctx, replica, p.questions(cluster, targets, names))
@@ -101,16 +101,16 @@ func (p *prober) askReplica(ctx context.Context, replica regions.ReplicaID, aske
 	problem := ""
 	switch {
 	case err != nil && strings.Contains(err.Error(), "executable file not found"), err == nil && result.ExitCode == 127:
-		problem = "its image has no bash"
+		problem = "the image does not include bash"
 	case err != nil: // without the script, which is of no use to anybody who reads this
 		problem = strings.ReplaceAll(err.Error(), strings.Join(argv, " "), argv[0])
 	case result.ExitCode != 0:
-		problem = fmt.Sprintf("bash ended with code %d: %s", result.ExitCode, strings.TrimSpace(result.Stderr))
+		problem = fmt.Sprintf("bash exited with code %d: %s", result.ExitCode, strings.TrimSpace(result.Stderr))
 	}
 	if problem != "" {
 		return &preflight.Probe{
-			Doubt: true, Problem: fmt.Sprintf("replica %s could not check the network: %s", replica.Pod(), problem),
-			Mend: "use pods of their own for the check: --probe-image",
+			Doubt: true, Problem: fmt.Sprintf("could not run the network check from replica %s: %s", replica.Pod(), problem),
+			Mend: "pass --probe-image to run the check from dedicated probe pods",
 		}
 	}
 	return preflight.Learned(replica.Cluster, "replica "+replica.Pod(), asked, preflight.ReadAnswers(result.Stdout))

@@ -42,8 +42,8 @@ func (d Declaration) addNamed(r kustomize.Rendering, t *regions.Topology) error 
 	}
 	beside, err := border.Beside(d.File)
 	if err != nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s names components or patches in files, which would lie in %s: that %w", d.File,
-			filepath.Dir(d.File), err)), "write the topology to a file beside them")
+		return failure.Advise(failure.Invalid(fmt.Errorf("%s references component or patch files relative to directory %s, which %w",
+			d.File, filepath.Dir(d.File), err)), "save the topology as a file next to its components and patches")
 	}
 	return d.placed(r.AddNamed(t, beside))
 }
@@ -113,7 +113,7 @@ func (a *additions) blame(cluster string) bool {
 func (a *additions) note(one regions.Addition, err error) {
 	a.blamed[one.Path] = true
 	p := regions.Problem{
-		Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: one.Path, Hint: "correct this entry, or remove it",
+		Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: one.Path, Hint: "correct or remove this entry",
 	}
 	if one.Component != "" {
 		p.Code = regions.CodeInvalidComponent

@@ -145,14 +145,15 @@ func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, resul
 	case err == nil && result.ExitCode == 0:
 		return ""
 	case err != nil:
-		return "no command could be run in " + id.String() + " (" + err.Error() + "; it takes " + program + " there)"
+		return "exec in pod " + id.String() + " failed (" + err.Error() + "; the container must include " + program + ")"
 	case t.Spec.TLS.Files != nil:
-		return "a command with certificate " + t.Spec.TLS.Files.Cert + " of " + id.String() + " was refused (" + last + ")"
+		return "a command using certificate " + t.Spec.TLS.Files.Cert + " in pod " + id.String() + " was rejected (" + last + ")"
 	case t.Secure():
-		return "authentication with the certificates in " + t.CertificatesDirectory() + " of " + id.String() + " failed (" + last +
+		return "authentication with the certificates in " + t.CertificatesDirectory() + " of pod " + id.String() + " failed (" + last +
 			"; to add a client certificate there, see docs/guides/adopting.md)"
 	}
-	return "a command failed in " + id.String() + " (" + last + "; " + program + " must get an answer there at 127.0.0.1, without a login)"
+	return "a command failed in pod " + id.String() + " (" + last + "; " + program + " must be able to connect to 127.0.0.1 in the pod " +
+		"without authentication)"
 }
 
 // LookTakingOver loads the deployment that was just written, and asks every cluster about it. Its objects were made by

@@ -35,7 +35,7 @@ func FindRoom(ctx context.Context, s *Session, clusters []adopt.Cluster) error {
 	for i, c := range clusters {
 		sites[i] = preflight.Site{Cluster: c.Name, Ground: c.Offers}
 		if slices.Contains(c.Offers.NotLooked, "nodes") {
-			fmt.Fprintf(s.Narration, "warning: you may not list the nodes of %s, so its range of pod addresses is not compared\n", c.Name)
+			fmt.Fprintf(s.Narration, "warning: no permission to list nodes in %s, so its pod CIDR was not checked for overlaps\n", c.Name)
 		}
 	}
 	return judgeNetwork(s, sites, "pod-addresses")
@@ -91,8 +91,8 @@ func ProbeBetween(ctx context.Context, s *Session, clusters []adopt.Cluster, top
 func judgeNetwork(s *Session, sites []preflight.Site, check string) error {
 	found := preflight.JudgeNetwork(sites)
 	if preflight.Worst(found) == preflight.Failed {
-		return failure.Advise(failure.Unsafe(errors.New(failures("the pods of these clusters must reach one another by their addresses "+
-			"(nothing was written or changed)", found))), "fix what failed, then run the same command again")
+		return failure.Advise(failure.Unsafe(errors.New(failures("pods in these clusters must be able to reach each other by IP address "+
+			"(nothing was written or changed)", found))), "fix the failed checks, then re-run the command")
 	}
 	for _, f := range found {
 		switch {

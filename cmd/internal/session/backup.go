@@ -20,7 +20,7 @@ import (
 // backupPatience is how long the command of rollout.backupCommand may take.
 const backupPatience = time.Minute
 
-var errNobodyUp = errors.New("no replica is up that could be asked")
+var errNobodyUp = errors.New("no ready replica is available to query")
 
 // questions are asked before an update: of the database, and of the topology's own command. They change nothing.
 type questions struct{ w *Clusters }
@@ -46,7 +46,7 @@ func (q questions) readDataVersion(ctx context.Context, observed []planner.Obser
 		q.w.Given.DataVersion, err = hook.Extract(stdout)
 	}
 	if err != nil {
-		q.w.Log.DebugContext(ctx, "the database did not say which version its data has", "err", err)
+		q.w.Log.DebugContext(ctx, "could not query the database's data version", "err", err)
 	}
 }
 
@@ -100,11 +100,11 @@ func mayNotAsk(err error) bool {
 func (q questions) askLatestBackup(ctx context.Context, observed []planner.Observation) (time.Time, error) {
 	hook := q.w.Input(observed).Commands().Hooks.Backup
 	if hook == nil {
-		return time.Time{}, errors.New("the profile does not know how to ask the database: name a command in rollout.backupCommand")
+		return time.Time{}, errors.New("the profile has no command for querying backups: set rollout.backupCommand")
 	}
 	stdout, err := q.askAnyReplica(ctx, observed, *hook)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("ask the database: %w", err)
+		return time.Time{}, fmt.Errorf("query the database: %w", err)
 	}
 	return answers.ReadBackup(*hook, stdout)
 }
@@ -118,7 +118,7 @@ func (q questions) runBackupCommand(ctx context.Context, argv []string) (time.Ti
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
 	if ctx.Err() != nil {
-		err = fmt.Errorf("it did not end within %s", backupPatience)
+		err = fmt.Errorf("timed out after %s", backupPatience)
 	}
 	if err != nil {
 		return time.Time{}, fmt.Errorf("rollout.backupCommand %s: %w%s", argv[0], err, stderr.Reason())

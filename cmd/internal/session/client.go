@@ -98,7 +98,7 @@ func (w *Clusters) seatIn(ctx context.Context, name string) (Seat, error) {
 		}
 		missing = append(missing, r.ID.Pod())
 	}
-	return Seat{}, fmt.Errorf("%s: none of its replicas is ready (%s)", name, strings.Join(missing, ", "))
+	return Seat{}, fmt.Errorf("%s: no replica is ready (%s)", name, strings.Join(missing, ", "))
 }
 
 // Work runs the database's client in a replica's container, and returns its exit code.
@@ -111,8 +111,8 @@ func (w *Clusters) Work(ctx context.Context, seat Seat, streams kube.Streams, wo
 	}
 	code, err := c.Attach(ctx, request, streams)
 	if mayNotAsk(err) {
-		err = failure.Advise(err, fmt.Sprintf("an administrator can grant the rights that `quorate rbac --mode %s --cluster %s "+
-			"--user NAME` prints", access.SQL, seat.ID.Cluster))
+		err = failure.Advise(err, fmt.Sprintf("ask a cluster administrator to grant the permissions printed by `quorate rbac --mode %s "+
+			"--cluster %s --user NAME`", access.SQL, seat.ID.Cluster))
 	}
 	return code, err
 }

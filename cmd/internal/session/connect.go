@@ -88,7 +88,7 @@ func (s *Session) connect(d *Deployment) (*Clusters, error) {
 	options := kube.Options{Version: s.Version, Logger: s.Log}
 	clusters, err := kube.Open(s.Kubeconfig, contexts, options)
 	if err != nil {
-		return nil, failure.Advise(failure.Invalid(err), "use contexts that `kubectl config get-contexts` lists, or name the right "+
+		return nil, failure.Advise(failure.Invalid(err), "use contexts listed by `kubectl config get-contexts`, or specify the correct "+
 			"kubeconfig with --kubeconfig")
 	}
 	w := &Clusters{Deployment: d, ByName: clusters, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration, Given: s.Given}

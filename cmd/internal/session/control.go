@@ -32,13 +32,13 @@ func (s *Session) Approve(ctx context.Context, names []string) (run string, hear
 	heard, err = s.tell(ctx, false, func(w *Clusters, states []regions.ClusterState) (func(*regions.Control), error) {
 		for _, name := range names {
 			if asked := w.Topology.Spec.Rollout.Approve; !slices.Contains(asked, name) {
-				return nil, failure.Advise(failure.Invalid(fmt.Errorf("region %q does not wait for approval", name)),
-					"name a region that rollout.approve lists")
+				return nil, failure.Advise(failure.Invalid(fmt.Errorf("region %q does not require approval", name)),
+					"specify a region listed in rollout.approve")
 			}
 		}
 		if run = underWay(states, s.Now()); run == "" {
-			return nil, failure.Advise(failure.Invalid(errors.New("no run is under way that could be approved")),
-				"start `quorate apply` first, or look at `quorate lock`")
+			return nil, failure.Advise(failure.Invalid(errors.New("there is no run in progress to approve")),
+				"start `quorate apply` first, or run `quorate lock` to see whether a run is active")
 		}
 		return func(c *regions.Control) {
 			c.Approved = maps.Clone(c.Approved)
@@ -92,7 +92,8 @@ func (s *Session) tell(
 	var told []string
 	for _, state := range states {
 		if !state.Record.Exists {
-			err = errors.Join(err, failure.Advise(failure.Invalid(fmt.Errorf("%s has no %s yet", state.Cluster, w.Topology.Metadata.Name)),
+			err = errors.Join(err, failure.Advise(failure.Invalid(fmt.Errorf("deployment %s is not installed in %s yet",
+				w.Topology.Metadata.Name, state.Cluster)),
 				"run `quorate apply` first"))
 			continue
 		}
@@ -112,8 +113,9 @@ func (s *Session) tell(
 	if enough {
 		heard = told
 	} else if len(told) > 0 {
-		err = errors.Join(err, failure.Advise(failure.Silent(fmt.Errorf("it was heard only in %s, and most clusters must hear it",
-			strings.Join(told, ", "))), "run the same command again when the others answer; a run that does without them goes on"))
+		err = errors.Join(err, failure.Advise(failure.Silent(fmt.Errorf("the request was recorded only in %s, but needs a majority of "+
+			"clusters", strings.Join(told, ", "))), "re-run the command when the other clusters are reachable; a run that excludes "+
+			"those clusters will continue"))
 	}
 	return heard, errors.Join(err, Silence(observed))
 }

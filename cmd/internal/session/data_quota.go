@@ -25,7 +25,7 @@ func (q questions) askSpace(ctx context.Context, observed []planner.Observation)
 				return err
 			})
 			if err != nil {
-				q.w.Log.DebugContext(ctx, "the size of the data is not known", "cluster", state.Cluster, "err", err)
+				q.w.Log.DebugContext(ctx, "could not query the database size", "cluster", state.Cluster, "err", err)
 			}
 		})
 	}

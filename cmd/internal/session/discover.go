@@ -31,13 +31,12 @@ func (s *Session) Discover(ctx context.Context, contexts []string, services bool
 	clusters, openErr := kube.Open(s.Kubeconfig, targets,
 		kube.Options{Version: s.Version, Logger: s.Log, RequestTimeout: discoverTimeout})
 	if len(clusters) == 0 && openErr != nil {
-		return nil, nil, failure.Advise(failure.Invalid(openErr), "correct the kubeconfig, or name another one with --kubeconfig")
+		return nil, nil, failure.Advise(failure.Invalid(openErr), "correct the kubeconfig, or specify a different file with --kubeconfig")
 	}
 	if openErr != nil {
 		fmt.Fprintf(s.Narration, "%v\n", openErr)
 	}
-	fmt.Fprintf(s.Narration, "asking the clusters of %d kubeconfig contexts, at most %s for each question\n", len(clusters),
-		discoverTimeout)
+	fmt.Fprintf(s.Narration, "querying the clusters of %d kubeconfig contexts (timeout %s per request)\n", len(clusters), discoverTimeout)
 	facts, errs := make([]discover.Facts, len(contexts)), make([]error, len(contexts))
 	taken := make([]*addresses.Services, len(contexts))
 	var group sync.WaitGroup
@@ -58,7 +57,7 @@ func (s *Session) Discover(ctx context.Context, contexts []string, services bool
 	for i, name := range contexts {
 		switch {
 		case clusters[name] == nil:
-			silent = append(silent, discover.Silent{Context: name, Reason: "its kubeconfig entry is broken"})
+			silent = append(silent, discover.Silent{Context: name, Reason: "invalid kubeconfig entry"})
 		case errs[i] != nil:
 			fmt.Fprintf(s.Narration, "%v\n", errs[i])
 			silent = append(silent, discover.Silent{Context: name, Reason: kube.Brief(errs[i])})
@@ -74,7 +73,7 @@ func (s *Session) Discover(ctx context.Context, contexts []string, services bool
 func (s *Session) serviceAddresses(ctx context.Context, cluster *kube.Cluster) *addresses.Services {
 	found, err := cluster.ServiceAddresses(ctx)
 	if err != nil {
-		s.Log.DebugContext(ctx, "the addresses of Services are not known", "cluster", cluster.Name(), "err", err)
+		s.Log.DebugContext(ctx, "could not determine the Service CIDR", "cluster", cluster.Name(), "err", err)
 		return nil
 	}
 	return &found
@@ -92,8 +91,7 @@ func (s *Session) Contexts(named []string) ([]string, error) {
 	var out, unknown []string
 	for _, name := range named {
 		if !slices.Contains(all, name) {
-			unknown = append(unknown, fmt.Sprintf("--context %s: the kubeconfig has no such context (%s)", name,
-				regions.Suggest(name, all)))
+			unknown = append(unknown, fmt.Sprintf("--context %s: no such context in the kubeconfig (%s)", name, regions.Suggest(name, all)))
 		}
 		if !slices.Contains(out, name) {
 			out = append(out, name)

@@ -111,7 +111,7 @@ func KeepDrill(ctx context.Context, w *Clusters, d regions.DrillRecord, n region
 			return nil
 		})
 		if err != nil {
-			fmt.Fprintf(w.Narration, "note: %s does not remember this drill: %v\n", cluster, err)
+			fmt.Fprintf(w.Narration, "note: could not record this drill in %s: %v\n", cluster, err)
 		}
 	}
 }

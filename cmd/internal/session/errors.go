@@ -8,7 +8,7 @@ import (
 )
 
 // mendOverlays is what to do about overlays that cannot be made or built.
-const mendOverlays = "fix the profile or the base that the topology names; `quorate validate` shows what is left"
+const mendOverlays = "fix the profile or base referenced by the topology; run `quorate validate` to list the remaining problems"
 
 // InvalidTopology is a topology with errors.
 type InvalidTopology struct {

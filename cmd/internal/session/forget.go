@@ -22,7 +22,7 @@ const goneWithin = 30 * time.Second
 // was killed, Forget waits until its locks expire.
 func Forget(ctx context.Context, s *Session, w *Clusters) (stays []string, err error) {
 	said := &notices{out: w.Narration}
-	defer said.after(fmt.Sprintf("waiting until nothing is left in the namespaces, at most %s", goneWithin))()
+	defer said.after(fmt.Sprintf("waiting up to %s for the namespaces to become empty", goneWithin))()
 	f := forgetting{w, leaseTerms{ttl: leaseTTL, died: func(run string) bool { return s.died(w.Topology.Metadata.Name, run) }}, said}
 	told := make([][]string, len(w.Names()))
 	errs := make([]error, len(w.Names()))
@@ -84,7 +84,7 @@ func (f forgetting) in(ctx context.Context, cluster string) (stays []string, err
 	group.Wait()
 	for i, why := range told {
 		if why != "" {
-			stays = append(stays, fmt.Sprintf("%s: namespace %s stays: %s", cluster, namespaces[i], why))
+			stays = append(stays, fmt.Sprintf("%s: namespace %s was not deleted: %s", cluster, namespaces[i], why))
 		}
 	}
 	return stays, errors.Join(errs...)
@@ -92,7 +92,7 @@ func (f forgetting) in(ctx context.Context, cluster string) (stays []string, err
 
 // leaveNamespace deletes a namespace once nothing is left in it, and says why it stays otherwise.
 func leaveNamespace(ctx context.Context, c *kube.Cluster, name string) (string, error) {
-	why := "nobody knows what is left in it"
+	why := "could not list its remaining objects"
 	err := wait.PollUntilContextTimeout(ctx, time.Second, goneWithin, true, func(ctx context.Context) (done bool, err error) {
 		left, err := c.RemoveNamespace(ctx, name)
 		if err == nil { // the last look may have been cut off

@@ -84,18 +84,18 @@ func askSizes(ctx context.Context, w *Clusters, hooks kustomize.Hooks, into *ful
 func askFigures(ctx context.Context, w *Clusters, state regions.ClusterState, hook kustomize.Hook, read func(string) error) error {
 	up := slices.IndexFunc(state.Pods, regions.PodState.Up)
 	if up < 0 {
-		return errors.New("no replica is ready to be asked")
+		return errors.New("no ready replica is available to query")
 	}
 	stdout, err := w.askDatabase(ctx, state, state.Pods[up].ID, hook)
 	switch {
 	case mayNotAsk(err):
-		return errors.New("the database may not be asked (pods/exec)")
+		return errors.New("no permission to query the database (pods/exec)")
 	case err != nil && strings.TrimSpace(stdout) == "":
-		w.Log.DebugContext(ctx, "the database did not say how full it is", "cluster", state.Cluster, "err", err)
-		return errors.New("the database does not answer")
+		w.Log.DebugContext(ctx, "could not query the database's storage usage", "cluster", state.Cluster, "err", err)
+		return errors.New("the database query failed")
 	}
 	if err := read(stdout); err != nil {
-		return fmt.Errorf("the database was not understood: %w", err)
+		return fmt.Errorf("could not parse the database's response: %w", err)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func askKubelet(ctx context.Context, w *Clusters, state regions.ClusterState, no
 	case errors.Is(err, kube.ErrKubeletsDenied):
 		denied.Store(true)
 	case ctx.Err() != nil:
-		return fullness.Node{Problem: "a kubelet did not answer within " + kubeletPatience.String()}
+		return fullness.Node{Problem: "the kubelet request timed out after " + kubeletPatience.String()}
 	}
 	return fullness.Node{Problem: err.Error()}
 }

@@ -14,7 +14,7 @@ import (
 // Advice for when the name server inside the clusters is missing, or cannot be told where the other clusters are.
 const (
 	SetInCluster  = "set spec.dns.publish.serve.inCluster in the topology, then run `quorate apply`"
-	NameEndpoints = "set apiServer for each cluster named above in the topology, then run the same command again"
+	NameEndpoints = "set apiServer in the topology for each cluster listed above, then re-run the command"
 )
 
 // IssueAll gives every name server the credentials that are due, cluster by cluster. If one cluster fails, the others still get theirs.
@@ -34,7 +34,7 @@ func (w *Clusters) IssueAll(ctx context.Context, due []planner.DueCredentials) (
 func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([]kube.Grant, error) {
 	own, err := w.ByName[cluster].OwnAccounts(ctx, w.Scopes[cluster])
 	if err != nil {
-		return nil, fmt.Errorf("find out which tokens the name server of %s can renew: %w", cluster, err)
+		return nil, fmt.Errorf("check which tokens the DNS server in %s can renew: %w", cluster, err)
 	}
 	grants := make([]kube.Grant, len(peers))
 	errs := make([]error, len(peers))
@@ -54,7 +54,7 @@ func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([
 	var got []kube.Grant
 	for i, peer := range peers {
 		if errs[i] != nil {
-			problems = multierror.Append(problems, fmt.Errorf("issue a token with which the name server of %s can watch %s: %w", cluster,
+			problems = multierror.Append(problems, fmt.Errorf("issue a token for the DNS server in %s to watch cluster %s: %w", cluster,
 				peer, errs[i]))
 			continue
 		}
@@ -64,7 +64,7 @@ func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([
 		return nil, problems.ErrorOrNil()
 	}
 	if err := w.ByName[cluster].StoreGrants(ctx, w.Scopes[cluster], got); err != nil {
-		return nil, multierror.Append(problems, fmt.Errorf("store the tokens of the name server of %s: %w", cluster, err))
+		return nil, multierror.Append(problems, fmt.Errorf("store the tokens of the DNS server in %s: %w", cluster, err))
 	}
 	return got, problems.ErrorOrNil()
 }

@@ -40,11 +40,11 @@ func (s *Session) History(ctx context.Context) (History, error) {
 		return out, silence
 	}
 	if silence != nil {
-		fmt.Fprintf(s.Narration, "%v; the other clusters tell what they know\n", silence)
+		fmt.Fprintf(s.Narration, "%v; showing the history recorded in the other clusters\n", silence)
 	}
 	out.Runs, err = votesIn(w).Runs(planner.States(observed), s.Now())
 	if err != nil {
-		fmt.Fprintf(s.Narration, "not all runs on record can be read:\n%v\n", err)
+		fmt.Fprintf(s.Narration, "some recorded runs could not be read:\n%v\n", err)
 	}
 	regions.Recall(planner.States(observed), out.Runs)
 	for i := range out.Runs { // its Lease may not have expired yet

@@ -52,13 +52,13 @@ func (t leaseTerms) outlast(ctx context.Context, cluster string, waiting func(st
 			return err
 		}
 		if ended != taken.Holder && t.died(taken.Holder) {
-			waiting(fmt.Sprintf("%s was locked by %s, which ended without releasing it: this run goes on", cluster, who(taken)))
+			waiting(fmt.Sprintf("%s was locked by %s, which exited without releasing the lock; taking over the lock", cluster, who(taken)))
 			ended = taken.Holder
 			continue
 		}
 		if first == nil {
 			first = taken
-			waiting(fmt.Sprintf("%s is locked by %s; if that run is dead, its lock expires at %s", cluster, who(taken),
+			waiting(fmt.Sprintf("%s is locked by %s; if that run is no longer active, the lock expires at %s", cluster, who(taken),
 				taken.Expires.Format(time.TimeOnly)))
 		}
 		if taken.Holder != first.Holder || taken.Expires.After(first.Expires) {

@@ -143,14 +143,14 @@ func (d Declaration) base(also []string) (root fs.FS, dir string, err error) {
 	}
 	p := regions.Problem{
 		Severity: regions.SeverityError, Code: regions.CodeMissingBase, Path: field, Line: regions.LineOf(d.Data, d.File, field),
-		Hint: "write the path of your kustomize directory, relative to the topology file",
+		Hint: "set the path of your kustomize directory, relative to the topology file",
 	}
 	what := ""
 	outside, isOutside := errors.AsType[border.Outside](err)
 	switch {
 	case isOutside:
 		what, p.Code = outside.Error(), regions.CodeInvalidBase
-		p.Hint = "copy the directory into the work tree, make it a git submodule there, or allow it with --also-read"
+		p.Hint = "copy the directory into the git work tree, add it as a git submodule, or allow it with --also-read"
 	case errors.Is(err, fs.ErrNotExist):
 		what = "does not exist"
 	case err != nil:
@@ -160,7 +160,7 @@ func (d Declaration) base(also []string) (root fs.FS, dir string, err error) {
 	default:
 		return root, dir, nil
 	}
-	p.Message = fmt.Sprintf("base %q %s (looked for at %s)", base, what, found)
+	p.Message = fmt.Sprintf("base %q %s (resolved to %s)", base, what, found)
 	return nil, "", InvalidTopology{d.File, regions.Problems{p}}
 }
 
@@ -201,7 +201,7 @@ func (d *Deployment) checked(overlay kustomize.Overlay, built build.Built) ([]ma
 	}
 	cluster, known := d.Topology.ClusterByName(overlay.Cluster)
 	if !known {
-		return nil, errors.New("an overlay of unknown cluster " + overlay.Cluster)
+		return nil, errors.New("found an overlay for unknown cluster " + overlay.Cluster)
 	}
 	if err := kustomize.CheckPools(d.Topology, d.Profile, cluster, built.Objects); err != nil {
 		return nil, err

@@ -183,7 +183,7 @@ func looksAt(names []string, answered []atomic.Bool) string {
 	if len(left) == 0 {
 		return ""
 	}
-	return "waiting for an answer from " + strings.Join(left, ", ")
+	return "waiting for a response from " + strings.Join(left, ", ")
 }
 
 // overlay waits for a cluster's objects; nil if they cannot be built.

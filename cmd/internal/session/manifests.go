@@ -146,7 +146,7 @@ func readConfigMaps(ctx context.Context, w *Clusters, observed []planner.Observa
 			for _, name := range names {
 				read, err := c.ReadConfigMap(ctx, scope.Namespace, name)
 				if err != nil || !read.Exists {
-					w.Log.DebugContext(ctx, "ConfigMap not read", "cluster", cluster, "name", name, "err", err)
+					w.Log.DebugContext(ctx, "could not read ConfigMap", "cluster", cluster, "name", name, "err", err)
 					continue
 				}
 				data := map[string]any{}

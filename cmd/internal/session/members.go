@@ -28,7 +28,7 @@ func AskMembers(ctx context.Context, w *Clusters, observed []planner.Observation
 				if said[i], err = planner.QueryMembers(w.Topology, how, run, states...); err == nil {
 					return
 				}
-				w.Log.DebugContext(ctx, "the database did not list its members", "cluster", state.Cluster, "err", err)
+				w.Log.DebugContext(ctx, "could not list the database's members", "cluster", state.Cluster, "err", err)
 			}
 		})
 	}

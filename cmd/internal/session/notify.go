@@ -31,15 +31,15 @@ func (n Notify) CheckReceivers() error {
 	if n.Command != "" {
 		if _, err := exec.LookPath(n.Command); err != nil {
 			return failure.Advise(failure.Invalid(fmt.Errorf("--notify-command: %w", err)),
-				"name a program that can be run, without arguments")
+				"specify an executable, without arguments")
 		}
 	}
 	if n.URL == "" {
 		return nil
 	}
 	if at, err := url.Parse(n.URL); err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" {
-		return failure.Advise(failure.Invalid(errors.New("QUORATE_NOTIFY_URL is not the address of a webhook")),
-			"set it to one that begins with https://, or unset it")
+		return failure.Advise(failure.Invalid(errors.New("QUORATE_NOTIFY_URL is not a valid webhook URL")),
+			"set QUORATE_NOTIFY_URL to an https:// URL, or unset it")
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (n *notifier) end(err error) {
 	case err == nil:
 		n.tell(HappeningDone, "", "done")
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, ErrInterrupted), errors.Is(err, context.Canceled):
-		n.tell(HappeningStopped, "", "stopped, as somebody asked; the same command continues")
+		n.tell(HappeningStopped, "", "stopped on request; re-run the command to resume")
 	default:
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		n.tell(HappeningFailed, "", "failed: "+first)
@@ -156,7 +156,7 @@ func (n *notifier) send() {
 			err = errors.Join(n.runCommand(body), n.post(body))
 		}
 		if err != nil {
-			fmt.Fprintf(n.narration, "nobody was told that this run is %s: %v\n", m.Event, err)
+			fmt.Fprintf(n.narration, "failed to send the \"%s\" notification for this run: %v\n", m.Event, err)
 		}
 	}
 }
@@ -173,7 +173,7 @@ func (n *notifier) runCommand(body []byte) error {
 	cmd.Stdout, cmd.Stderr = &said, &said
 	err := cmd.Run()
 	if ctx.Err() != nil {
-		err = fmt.Errorf("it did not end within %s", notifyPatience)
+		err = fmt.Errorf("timed out after %s", notifyPatience)
 	}
 	if err != nil {
 		return fmt.Errorf("--notify-command %s: %w%s", n.Command, err, said.Reason())
@@ -189,7 +189,7 @@ func (n *notifier) post(body []byte) error {
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, n.URL, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the webhook of QUORATE_NOTIFY_URL: its address is not valid")
+		return errors.New("webhook QUORATE_NOTIFY_URL: invalid URL")
 	}
 	request.Header.Set("Content-Type", "application/json")
 	// A redirect may turn the POST into a GET without the message, and that could succeed.
@@ -199,11 +199,11 @@ func (n *notifier) post(body []byte) error {
 		err = failed.Err // without the address, which is a secret
 	}
 	if err != nil {
-		return fmt.Errorf("the webhook of QUORATE_NOTIFY_URL: %w", err)
+		return fmt.Errorf("webhook QUORATE_NOTIFY_URL: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("the webhook of QUORATE_NOTIFY_URL answered %s", response.Status)
+		return fmt.Errorf("webhook QUORATE_NOTIFY_URL returned %s", response.Status)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func silenceOf(observed []planner.Observation, describe func(planner.Observation
 	if len(silent) == 0 {
 		return nil
 	}
-	return failure.Silent(fmt.Errorf("did not answer: %s", strings.Join(silent, ", ")))
+	return failure.Silent(fmt.Errorf("unreachable: %s", strings.Join(silent, ", ")))
 }
 
 // Runnable returns an error if a plan may not run. If clusters are silent, that may be the only reason, and then the error says so.
@@ -63,20 +63,20 @@ func Runnable(plan *planner.Plan) error {
 		return nil
 	}
 	if silent := plan.Mute(); len(silent) > 0 && !plan.Firm() {
-		return RestoreFirst(failure.Silent(fmt.Errorf("nothing can run while a cluster does not answer: %s", strings.Join(silent, ", "))),
-			plan.Restorable(), "run the same command again when "+strings.Join(silent, ", ")+" can be reached")
+		return RestoreFirst(failure.Silent(fmt.Errorf("cannot proceed while a cluster is unreachable: %s", strings.Join(silent, ", "))),
+			plan.Restorable(), "re-run the command when "+strings.Join(silent, ", ")+" can be reached")
 	}
 	if going := plan.NamespacesGoing(); len(going) > 0 {
-		next := "run the same command again when it is gone"
+		next := "re-run the command when the namespace has been deleted"
 		if !plan.Destroys {
-			next += "; `quorate apply` waits for that"
+			next += "; `quorate apply` waits for the deletion"
 		}
-		return failure.Advise(failure.Silent(fmt.Errorf("nothing can run while a namespace is being deleted: in %s",
-			strings.Join(going, ", "))), next)
+		return failure.Advise(failure.Silent(fmt.Errorf("cannot proceed while the namespace is being deleted in %s", strings.Join(going,
+			", "))), next)
 	}
 	if plan.Early() {
-		return failure.Advise(failure.Silent(errors.New("nothing can run yet (nothing was changed)")),
-			"run the same command again after a while")
+		return failure.Advise(failure.Silent(errors.New("cannot proceed yet (nothing was changed)")),
+			"re-run the command later")
 	}
 	slices.Sort(codes)
 	return failure.Unsafe(fmt.Errorf("refused: %s (nothing was changed)", strings.Join(slices.Compact(codes), ", ")))
@@ -90,22 +90,23 @@ func LeftOut(plan *planner.Plan) error {
 	case len(plan.Held) == 0 && (len(silent)+len(going) == 0 || plan.Has(func(t planner.Traits) bool { return t.Completes })):
 		return nil
 	case len(silent) == 0 && len(going) > 0:
-		return without(fmt.Errorf("not all could be done, while a namespace is being deleted: in %s", strings.Join(going, ", ")), plan,
-			"run the same command again when it is gone")
+		return without(fmt.Errorf("some steps were deferred because the namespace is being deleted in %s", strings.Join(going, ", ")), plan,
+			"re-run the command when the namespace has been deleted")
 	case len(silent)+len(plan.Evacuated()) == 0 && len(plan.ToReplace) > 0:
-		return failure.Advise(failure.Silent(errors.New("not all could be done until "+plan.Until())),
-			"`quorate replace "+plan.ToReplace[0].String()+"`; `quorate status` names each of them")
+		return failure.Advise(failure.Silent(errors.New("some steps were deferred until "+plan.Until())),
+			"run `quorate replace "+plan.ToReplace[0].String()+"`; `quorate status` lists all replicas that need replacing")
 	case len(silent)+len(plan.Evacuated())+len(plan.DisksAtRisk) == 0 && plan.Until() != "":
 		return failure.Advise(failure.Silent(errors.New("some steps were deferred")), "re-run the command when "+plan.Until())
 	case len(silent)+len(plan.Evacuated()) == 0:
-		return failure.Advise(failure.Silent(errors.New("not all could be done, since disks are at risk")), "see the notes of the plan")
+		return failure.Advise(failure.Silent(errors.New("some steps were deferred because volumes are at risk of deletion")),
+			"see the notes in the plan")
 	case len(silent) == 0:
 		evacuated := plan.Evacuated()
-		return failure.Advise(failure.Silent(fmt.Errorf("not all could be done while %s is evacuated", strings.Join(evacuated, ", "))),
-			"bring it back with "+planner.BringBack(evacuated))
+		return failure.Advise(failure.Silent(fmt.Errorf("some steps were deferred because %s is evacuated", strings.Join(evacuated, ", "))),
+			"end the evacuation with "+planner.BringBack(evacuated))
 	}
-	return without(fmt.Errorf("not all could be done, without an answer from %s", strings.Join(silent, ", ")), plan,
-		"run the same command again when "+strings.Join(silent, ", ")+" answers")
+	return without(fmt.Errorf("some steps were deferred because %s could not be reached", strings.Join(silent, ", ")), plan,
+		"re-run the command when "+strings.Join(silent, ", ")+" can be reached")
 }
 
 func without(err error, plan *planner.Plan, again string) error {
@@ -118,7 +119,7 @@ func RestoreFirst(err error, evacuated []string, then string) error {
 	if err == nil || len(evacuated) == 0 {
 		return err
 	}
-	return failure.Advise(err, "bring back what is evacuated with "+planner.BringBack(evacuated)+"; "+then)
+	return failure.Advise(err, "end the evacuation with "+planner.BringBack(evacuated)+"; "+then)
 }
 
 // CheckWithout refuses --without for regions that answer, and for those that the topology does not have. It drops a region that has
@@ -132,9 +133,10 @@ func CheckWithout(w *Clusters, observed []planner.Observation) error {
 		case len(clusters) == 0 && regions.HadRegion(planner.States(observed), region):
 			w.Given.Without = slices.DeleteFunc(slices.Clone(w.Given.Without), func(name string) bool { return name == region })
 		case len(clusters) == 0:
-			problems = multierror.Append(problems, fmt.Errorf("--without %s: the topology has no such region", region))
+			problems = multierror.Append(problems, fmt.Errorf("--exclude-region %s: no such region in the topology", region))
 		case !slices.ContainsFunc(clusters, func(c string) bool { return !slices.Contains(answering, c) }):
-			problems = multierror.Append(problems, fmt.Errorf("--without %s: the region answers, so leave that out", region))
+			problems = multierror.Append(problems, fmt.Errorf("--exclude-region %s: the region is reachable, and only unreachable "+
+				"regions can be excluded; remove the flag", region))
 		}
 	}
 	if err := problems.ErrorOrNil(); err != nil {

@@ -54,7 +54,7 @@ func (q questions) placing(
 				return placing, true
 			}
 		}
-		q.w.Log.DebugContext(ctx, "the database did not say where its voters are", "cluster", state.Cluster, "err", err)
+		q.w.Log.DebugContext(ctx, "could not query the database's voter placement", "cluster", state.Cluster, "err", err)
 	}
 	return regions.Placing{Unknown: true}, allowed
 }

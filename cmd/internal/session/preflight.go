@@ -33,13 +33,14 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err != nil:
-		fmt.Fprintf(s.Narration, "warning: quorate could not check whether the clusters can run the deployment: %v\n", err)
+		fmt.Fprintf(s.Narration, "warning: could not run the preflight checks: %v\n", err)
 		return nil
 	}
 	found := preflight.Judge(w.PreflightSettings(), sites)
 	if preflight.Worst(found) == preflight.Failed {
-		return failure.Advise(failure.Unsafe(errors.New(failures("the clusters cannot run the deployment (nothing was changed)", found))),
-			"fix what failed, then run the same command again; if the clusters add nodes by themselves when needed, pass --skip-preflight")
+		return failure.Advise(failure.Unsafe(errors.New(failures("preflight checks failed: the clusters cannot run the deployment "+
+			"(nothing was changed)", found))),
+			"fix the failed checks, then re-run the command; if a node autoscaler will add the missing nodes, pass --skip-preflight")
 	}
 	for _, f := range found {
 		if f.Level == preflight.Warning && f.Check == "pod-addresses" { // nothing mends that later
@@ -54,7 +55,7 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 		}
 		return n
 	}
-	fmt.Fprintf(s.Narration, "preflight: %d checks ok, %d warnings; to see them: quorate preflight\n", in(preflight.OK),
+	fmt.Fprintf(s.Narration, "preflight: %d checks passed, %d warnings; for details, run quorate preflight\n", in(preflight.OK),
 		in(preflight.Warning))
 	return nil
 }
@@ -88,8 +89,8 @@ func (s *Session) Probe(
 		return nil
 	}
 	if w.Topology.Spec.Network.Mode != "flat" {
-		return failure.Invalid(fmt.Errorf("network.mode is %s: the check needs network.mode flat, since only there pods reach each other "+
-			"by their addresses", w.Topology.Spec.Network.Mode))
+		return failure.Invalid(fmt.Errorf("network.mode is %s: the network check requires network.mode flat, in which pods reach each "+
+			"other by IP address", w.Topology.Spec.Network.Mode))
 	}
 	network := netcheck.Network{
 		Topology: w.Topology, Clusters: w.ByName, Desired: w.Desired, Exec: PodsPort{w}.Exec, Now: w.Now, Random: s.Random,
@@ -167,7 +168,7 @@ func (w *Clusters) surveyOne(ctx context.Context, mode access.Mode, o planner.Ob
 	for _, pool := range w.Topology.Pools(cluster) {
 		asked, err := preflight.Asked(w.Desired[o.Cluster], pool.Name, max(0, pool.Replicas-placed[pool.Name]))
 		if err != nil {
-			return site, fmt.Errorf("cluster %s: StatefulSet %s of the overlay: %w", o.Cluster, pool.Name, err)
+			return site, fmt.Errorf("cluster %s: StatefulSet %s in the overlay: %w", o.Cluster, pool.Name, err)
 		}
 		if spec, known := admitted[pool.Name]; known {
 			asked.SetPodSpec(spec)

@@ -46,7 +46,7 @@ func (s *Session) publishing(
 	for _, t := range targets {
 		servers = append(servers, t.Server)
 	}
-	return "while this runs, it also writes the names into " + strings.Join(servers, ", ") + "\n", end, nil
+	return "this run also publishes DNS records to " + strings.Join(servers, ", ") + "\n", end, nil
 }
 
 // followedByRun returns the names that the clusters call for while the plan runs. Its server is not started yet.
@@ -55,7 +55,7 @@ func followedByRun(ctx context.Context, w *Clusters, observed []planner.Observat
 	watched := slices.DeleteFunc(w.Names(), func(cluster string) bool { return slices.Contains(out, cluster) })
 	server, err := w.Zone().Server(ctx, planner.Slots(w.Input(observed)), watched)
 	if err != nil {
-		return nil, fmt.Errorf("follow the names of %s: %w", w.Topology.Spec.DNS.Zone, err)
+		return nil, fmt.Errorf("watch DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}
 	known := func() (<-chan struct{}, error) { return nil, nil } // a run decides where the seed names point
 	return &nameservers.Followed{Zone: w.Zone(), Server: server, SlotsKnown: known, Out: out, Retired: plan.Removed()}, nil
@@ -71,13 +71,13 @@ func finish(ctx context.Context, writer *sync.Writer, out io.Writer) {
 	defer cancel()
 	ended := func() {}
 	if left := writer.Unsettled(); len(left) > 0 {
-		ended = (&notices{out: out}).after(fmt.Sprintf("waiting until the last names are written into %s, at most %s",
-			strings.Join(left, ", "), lastWords))
+		ended = (&notices{out: out}).after(fmt.Sprintf("waiting up to %s for the remaining DNS records to be published to %s",
+			lastWords, strings.Join(left, ", ")))
 	}
 	left := unsettled(ctx, writer)
 	if ended(); len(left) > 0 {
-		fmt.Fprintf(out, "some names may not be written into %s yet: run `quorate dns apply` once, or `quorate dns sync`, which keeps "+
-			"them up to date\n", strings.Join(left, ", "))
+		fmt.Fprintf(out, "some DNS records may not have been published to %s yet: run `quorate dns apply` once, or `quorate dns sync` "+
+			"to keep them up to date\n", strings.Join(left, ", "))
 	}
 }
 

@@ -22,7 +22,7 @@ func (q questions) askQuorum(ctx context.Context, observed []planner.Observation
 		return
 	}
 	ended := (&notices{out: q.w.Narration}).once(func() string {
-		return fmt.Sprintf("asking %d replicas whether the database has a quorum: too few are ready", len(running))
+		return fmt.Sprintf("too few replicas are ready; querying %d replicas to check whether the database has quorum", len(running))
 	})
 	q.w.Given.Quorum = rollout.AskQuorum(ctx, nil, in.Commands().Hooks, running, q.output)
 	ended()
@@ -36,7 +36,7 @@ func (q questions) output(ctx context.Context, id regions.ReplicaID, hook kustom
 	result, err := PodsPort(q).Exec(ctx, id, argv)
 	switch {
 	case ctx.Err() != nil:
-		return answers.Unanswered(argv, "it took too long")
+		return answers.Unanswered(argv, "timed out")
 	case err != nil:
 		return answers.Unanswered(argv, kube.Unnamed(err).Error())
 	}

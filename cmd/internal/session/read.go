@@ -21,14 +21,15 @@ func ReadFile(ctx context.Context, path string, also ...string) ([]byte, error) 
 	info, err := os.Stat(path)
 	switch {
 	case path == "":
-		return nil, failure.Advise(failure.Invalid(errors.New("the name of the topology file is empty")), "name the topology with -f")
+		return nil, failure.Advise(failure.Invalid(errors.New("the topology file name is empty")), "specify the topology file with -f")
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, failure.Advise(failure.Invalid(fmt.Errorf("%s does not exist", path)),
-			"name the topology with -f; `quorate init` writes a first one")
+			"specify the topology file with -f, or create one with `quorate init`")
 	case err != nil:
 		return nil, failure.Invalid(fmt.Errorf("read %s: %w", path, err))
 	case info.IsDir():
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("%s is a directory", path)), "name the topology file itself with -f")
+		return nil, failure.Advise(failure.Invalid(fmt.Errorf("%s is a directory", path)),
+			"pass the topology file to -f, not its directory")
 	case info.Mode().IsRegular():
 		return readBounded(path)
 	}
@@ -56,7 +57,7 @@ func ownLink(file string, also []string) error {
 	}
 	if err := border.Linked(file, also); err != nil {
 		return failure.Advise(failure.Invalid(err),
-			"name the file itself, not a link to it, or allow the directory that it leads to with --also-read")
+			"specify the file's real path instead of the symlink, or allow the symlink's target directory with --also-read")
 	}
 	return nil
 }
@@ -64,7 +65,7 @@ func ownLink(file string, also []string) error {
 // WritesOut refuses to write into a directory that is reached by a link out of a git work tree.
 func WritesOut(dir string) error {
 	if err := border.Linked(dir, nil); err != nil {
-		return failure.Advise(failure.Invalid(err), "name the directory itself, not a link to it")
+		return failure.Advise(failure.Invalid(err), "specify the directory's real path instead of the symlink")
 	}
 	return nil
 }
@@ -83,7 +84,7 @@ func readBounded(path string) ([]byte, error) {
 	case err != nil:
 		return nil, failure.Invalid(fmt.Errorf("read %s: %w", path, err))
 	case len(data) > limit:
-		return nil, failure.Invalid(fmt.Errorf("%s has more than %d bytes, too many for a topology", path, limit))
+		return nil, failure.Invalid(fmt.Errorf("%s exceeds the maximum topology size of %d bytes", path, limit))
 	}
 	return data, nil
 }

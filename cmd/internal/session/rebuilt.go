@@ -15,8 +15,8 @@ func (s *Session) checkRebuilt(d *Deployment) error {
 	names := d.Names()
 	for _, name := range slices.Sorted(maps.Keys(s.Given.Rebuilt)) {
 		if !slices.Contains(names, name) {
-			return failure.Invalid(fmt.Errorf("--rebuilt %s: %s has no cluster of that name, only %s", name, d.File,
-				strings.Join(names, ", ")))
+			return failure.Invalid(fmt.Errorf("--rebuilt %s: no such cluster in %s (clusters: %s)", name, d.File, strings.Join(names,
+				", ")))
 		}
 	}
 	return nil

@@ -109,7 +109,7 @@ func (r *Recognised) await(ctx context.Context, name string) {
 		}
 		if err.Error() != told {
 			told = err.Error()
-			r.w.Log.Warn("a cluster answers again, but is not watched", "cluster", name, "error", err)
+			r.w.Log.Warn("cluster is reachable again, but is not being watched", "cluster", name, "error", err)
 		}
 		r.hearAgain(ctx)
 	}
@@ -149,8 +149,8 @@ func (r *Recognised) judge(o planner.Observation) error {
 		return a.why
 	}
 	if err := nameservers.SeedsKnown(known, r.silence()); err != nil && r.w.Now().Sub(a.answers) < recordPatience {
-		a.why = fmt.Errorf("it is not known yet whether this is the recorded cluster; it will be accepted unless another cluster answers "+
-			"with a record within %s: %w", recordPatience, err)
+		a.why = fmt.Errorf("the cluster's identity (UID) cannot be verified yet; the cluster will be accepted unless another cluster's "+
+			"state ConfigMap becomes readable within %s: %w", recordPatience, err)
 		return a.why
 	}
 	r.known = known

@@ -38,7 +38,7 @@ func awaitDeleted(ctx context.Context, w *Clusters, cluster string, refs ...regi
 	timeout := w.Topology.Spec.Rollout.TimeoutDuration()
 	for _, ref := range refs {
 		var finalizers []string
-		said := (&notices{out: w.Narration}).after(fmt.Sprintf("waiting for %s in %s to be deleted, at most %s", ref, cluster, timeout))
+		said := (&notices{out: w.Narration}).after(fmt.Sprintf("waiting up to %s for %s in %s to be deleted", timeout, ref, cluster))
 		err := wait.PollUntilContextTimeout(ctx, time.Second/2, timeout, true, func(context.Context) (bool, error) {
 			terminating, held, err := w.ByName[cluster].Terminating(ctx, ref)
 			finalizers = held
@@ -47,8 +47,8 @@ func awaitDeleted(ctx context.Context, w *Clusters, cluster string, refs ...regi
 		said()
 		if wait.Interrupted(err) && ctx.Err() == nil {
 			err = fmt.Errorf("%s in %s is still terminating after %s%s", ref, cluster, timeout, regions.FinalizersSuffix(finalizers))
-			return failure.Advise(err, "find the finalizer that holds it (kubectl describe), and fix its controller or remove it; "+
-				"then run the same command again")
+			return failure.Advise(err, "find the finalizer that blocks the deletion (kubectl describe), fix its controller or remove "+
+				"the finalizer, then re-run the command")
 		}
 		if err != nil {
 			return err

@@ -65,7 +65,7 @@ func (w *Clusters) askReplication(ctx context.Context, state regions.ClusterStat
 		w.replication.rules, err = answers.ReadRules(hooks, stdout)
 	}
 	if err != nil {
-		w.Log.DebugContext(ctx, "the database did not say how many voters its data has", "cluster", state.Cluster, "err", err)
+		w.Log.DebugContext(ctx, "could not query the database's replication factor", "cluster", state.Cluster, "err", err)
 	}
 }
 
@@ -75,7 +75,7 @@ func (w *Clusters) askDatabase(ctx context.Context, state regions.ClusterState, 
 	defer cancel()
 	result, err := PodsPort{w}.Exec(ctx, id, hook.Command(planner.HostNow(w.Topology, state, id), w.Profile.SeedPort))
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("%s: exit %d: %s", id, result.ExitCode, strings.TrimSpace(result.Stderr))
+		err = fmt.Errorf("%s: exit code %d: %s", id, result.ExitCode, strings.TrimSpace(result.Stderr))
 	}
 	return result.Stdout, err
 }

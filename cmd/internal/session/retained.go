@@ -79,7 +79,7 @@ func readRemovedCluster(ctx context.Context, s *Session, w *Clusters, removed re
 		return nil, kube.Unnamed(err)
 	}
 	if state.UID != removed.UID {
-		return nil, fmt.Errorf("context %s now points to another cluster", regions.InLine(removed.Context))
+		return nil, fmt.Errorf("context %s now points to a different cluster", regions.InLine(removed.Context))
 	}
 	state.Record.Retained = state.Record.Retained.With(removed.Volumes)
 	if err := c.FindRetainedVolumes(ctx, scope, &state); err != nil {

@@ -97,7 +97,7 @@ func lackingIn(ctx context.Context, w *Clusters, o planner.Observation, needs []
 		return lacking
 	}
 	if _, silent := errors.AsType[*kube.Unreachable](err); !silent && !known { // otherwise the observation says so already
-		w.Log.WarnContext(ctx, "could not check which rights these credentials have", "cluster", o.Cluster, "err", err)
+		w.Log.WarnContext(ctx, "could not check the permissions of these credentials", "cluster", o.Cluster, "err", err)
 	}
 	return nil
 }
@@ -119,13 +119,13 @@ func (w *Clusters) lackingError(cluster string, mode access.Mode, needs []access
 	}
 	file := w.File
 	if regions.Leaves(w.Topology, cluster) {
-		file = "FORMER, a topology that still has the cluster"
+		file = "PREVIOUS (a topology file that still includes the cluster)"
 		if mode == access.Apply {
-			file += "; it takes --mode " + string(access.DestroyData) + " too"
+			file += "; the permissions of --mode " + string(access.DestroyData) + " are also required"
 		}
 	}
-	return fmt.Errorf("cluster %s: the user of this kubeconfig context lacks rights that %s needs:%s\n"+
-		"  an administrator can print these rights, and grant them, with: quorate rbac --mode %s --cluster %s --user NAME -f %s",
+	return fmt.Errorf("cluster %s: the user of this kubeconfig context lacks permissions required for %s:%s\n"+
+		"  a cluster administrator can generate the RBAC manifests with: quorate rbac --mode %s --cluster %s --user NAME -f %s",
 		cluster, mode, text.String(), mode, cluster, file)
 }
 
@@ -135,8 +135,8 @@ func (s *Session) CheckRights(ctx context.Context, w *Clusters, observed []plann
 		return nil
 	}
 	if err := w.missingRights(ctx, plan, observed); err != nil {
-		err := failure.Unsafe(fmt.Errorf("refused: rights are missing (nothing was changed): %w", err))
-		return failure.Advise(err, "get these rights, then run the same command again")
+		err := failure.Unsafe(fmt.Errorf("refused: missing permissions (nothing was changed): %w", err))
+		return failure.Advise(err, "obtain these permissions, then re-run the command")
 	}
 	return ctx.Err()
 }
@@ -147,7 +147,7 @@ func (s *Session) NoteMissingRights(ctx context.Context, w *Clusters, observed [
 		return nil // a review is a POST
 	}
 	if err := w.missingRights(ctx, plan, observed); err != nil {
-		fmt.Fprintf(s.Narration, "note: with these credentials you could not apply this plan: %v\n", err)
+		fmt.Fprintf(s.Narration, "note: these credentials are not sufficient to apply this plan: %v\n", err)
 	}
 	return ctx.Err()
 }

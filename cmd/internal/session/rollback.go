@@ -33,8 +33,8 @@ func (s *Session) Back(
 	}
 	way, err := votesIn(w).WayBack(planner.States(observed), run, s.Now())
 	if err != nil {
-		return none(failure.Advise(failure.Invalid(err), "see `quorate history`, and name a run of it with --to; to go back without any, "+
-			"put the former values into the topology, then run `quorate apply`"))
+		return none(failure.Advise(failure.Invalid(err), "pick a run from `quorate history` and pass its ID with --to, or restore the "+
+			"previous values in the topology and run `quorate apply`"))
 	}
 	if way.Doubt != "" {
 		err = doubted(way)
@@ -55,7 +55,7 @@ func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error
 	}
 	read, err := Parse(text, now.File)
 	if err != nil {
-		return nil, fmt.Errorf("the topology of run %s: %w", way.To.ID, err)
+		return nil, fmt.Errorf("load the topology of run %s: %w", way.To.ID, err)
 	}
 	for i, region := range read.Topology.Spec.Regions {
 		for j, c := range region.Clusters {
@@ -66,8 +66,8 @@ func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error
 	}
 	d, err := s.Build(read)
 	if err == nil && namesFiles(read.Topology) && planner.SetsDigest(d.Desired) != way.To.Sets {
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("the files that the topology names have changed since run %s", way.To.ID)),
-			"put them back as they were then, for example by git, and run this again")
+		return nil, failure.Advise(failure.Invalid(fmt.Errorf("files referenced by the topology have changed since run %s", way.To.ID)),
+			"restore the files to their state at the time of that run (for example with git), then re-run the command")
 	}
 	if left := unnamed(read.Topology, now.Topology); err == nil && len(left) > 0 {
 		if d, err = s.Build(read); err == nil {
@@ -75,7 +75,7 @@ func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the topology of run %s: %w", way.To.ID, err)
+		return nil, fmt.Errorf("load the topology of run %s: %w", way.To.ID, err)
 	}
 	d.Resized = resized(read.Topology, regions.Staying(now.Topology))
 	d.contexts = map[string]string{} // a cluster that was added since leaves
@@ -129,6 +129,6 @@ func (s *Session) TopologyOf(ctx context.Context, run string) (string, error) {
 	if text := regions.TopologyOf(planner.States(observed), run, s.Now()); text != "" {
 		return text, nil
 	}
-	return "", errors.Join(failure.Advise(failure.Invalid(fmt.Errorf("no cluster has the topology of run %q on record", run)),
-		"`quorate history` lists the runs"), Silence(observed))
+	return "", errors.Join(failure.Advise(failure.Invalid(fmt.Errorf("no cluster has a recorded topology for run %q", run)),
+		"run `quorate history` to list the recorded runs"), Silence(observed))
 }

@@ -19,7 +19,8 @@ func (s *Session) recallFormer(ctx context.Context, w *Clusters, observed []plan
 	}
 	d, err := s.former(w, w.withoutValues(way))
 	if err != nil {
-		w.Log.WarnContext(ctx, "the topology on record does not tell what the pods were made of", "run", way.To.ID, "err", err)
+		w.Log.WarnContext(ctx, "could not determine the previous pod configuration from the recorded topology", "run", way.To.ID, "err",
+			err)
 		return
 	}
 	in := w.Input(observed)

@@ -32,11 +32,11 @@ func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, er
 	}
 	locked := lockedBy(observed, run)
 	if len(locked) == 0 {
-		return nil, errors.Join(failure.Advise(failure.Invalid(fmt.Errorf("run %s has no lock in any cluster that answered", run)),
-			"look at `quorate lock`"), Silence(observed))
+		return nil, errors.Join(failure.Advise(failure.Invalid(fmt.Errorf("run %s does not hold the lock in any reachable cluster", run)),
+			"run `quorate lock` to see the current lock holder"), Silence(observed))
 	}
 	if !s.died(w.Topology.Metadata.Name, run) {
-		fmt.Fprintf(s.Narration, "looking for %s whether run %s still renews its lock\n", renewedWithin, run)
+		fmt.Fprintf(s.Narration, "waiting %s to check whether run %s is still renewing its lock\n", renewedWithin, run)
 		if err := w.unrenewed(ctx, locked, run); err != nil {
 			return nil, err
 		}
@@ -90,7 +90,7 @@ func (w *Clusters) unrenewed(ctx context.Context, locked []regions.ClusterState,
 				return failure.Advise(&kube.Held{
 					Cluster: state.Cluster, Lease: state.Namespace + "/" + regions.RecordName(w.Topology.Metadata.Name),
 					Holder: run, Info: state.Lease.HolderInfo, Expires: w.Now().Add(leaseTTL),
-				}, "that run is alive: interrupt it where it runs, or let it end")
+				}, "that run is still active: interrupt its process, or wait for it to finish")
 			}
 		}
 	}

@@ -24,7 +24,7 @@ func AskVolumeRights(ctx context.Context, w *Clusters, clusters []string) {
 			site := access.Site{Deployment: w.Topology.Metadata.Name, Namespace: cluster.Namespace}
 			lacking, err := w.ByName[name].Lacking(ctx, append(access.Rights(access.Needs(access.Volumes, site)), access.Locking(site)))
 			if err != nil {
-				w.Log.DebugContext(ctx, "could not check the rights on volumes", "cluster", name, "err", err)
+				w.Log.DebugContext(ctx, "could not check permissions on volumes", "cluster", name, "err", err)
 			}
 			if access.DeniesVolumes(site, lacking) {
 				denied[i] = name

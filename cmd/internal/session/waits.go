@@ -34,17 +34,17 @@ func Patiently(targets []sync.Target, out io.Writer) {
 
 // Read reads the zone.
 func (p patient) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
-	defer p.say.after(fmt.Sprintf("waiting for name server %s to answer for zone %s", p.server, zone))()
+	defer p.say.after(fmt.Sprintf("waiting for DNS server %s to respond for DNS zone %s", p.server, zone))()
 	return p.Provider.Read(ctx, zone, names)
 }
 
 // Apply applies change sets.
 func (p patient) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
-	names := "1 name"
+	names := "1 record set"
 	if len(sets) != 1 {
-		names = fmt.Sprintf("%d names", len(sets))
+		names = fmt.Sprintf("%d record sets", len(sets))
 	}
-	defer p.say.after(fmt.Sprintf("waiting for name server %s to change %s in zone %s", p.server, names, zone))()
+	defer p.say.after(fmt.Sprintf("waiting for DNS server %s to update %s in DNS zone %s", p.server, names, zone))()
 	return p.Provider.Apply(ctx, zone, sets)
 }
 
@@ -139,7 +139,7 @@ func outwait(
 		if awaited == "" {
 			break
 		}
-		said.change(fmt.Sprintf("waiting until %s, at most %s", awaited, outwaits))
+		said.change(fmt.Sprintf("waiting up to %s until %s", outwaits, awaited))
 		if !passes(ctx, time.Second) {
 			return nil, context.Cause(ctx)
 		}

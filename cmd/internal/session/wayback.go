@@ -50,7 +50,7 @@ func (s foresight) runsNow(ctx context.Context, w *Clusters, way regions.WayBack
 		return err
 	}
 	if others := planner.OtherTemplates(back.Input(observed)); len(others) > 0 {
-		return fmt.Errorf("what run %s wanted was not what ran before: %s", way.To.ID, strings.Join(others, ", "))
+		return fmt.Errorf("the current pod templates differ from those of run %s: %s", way.To.ID, strings.Join(others, ", "))
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func WayOut(ctx context.Context, s *Session, w *Clusters, observed []planner.Obs
 	quietly.Narration, quietly.Given.ReadOnly = io.Discard, true
 	back, seen, err := BackTo(ctx, &quietly, w, way)
 	if err != nil {
-		s.Log.DebugContext(ctx, "could not find out whether a rollback is possible", "err", err)
+		s.Log.DebugContext(ctx, "could not determine whether a rollback is possible", "err", err)
 		return nil
 	}
 	defer back.CloseTunnels()

@@ -22,7 +22,7 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 	}
 	key := regions.ObjectRef{APIVersion: "v1", Kind: "Secret", Namespace: name, Name: name}
 	if err := c.Delete(ctx, key); err != nil {
-		return nil, fmt.Errorf("delete the key of the certificate authority in %s: %w", cluster, err)
+		return nil, fmt.Errorf("delete the CA key in %s: %w", cluster, err)
 	}
 	if err := awaitDeleted(ctx, p.w, cluster, key); err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 	if why == "" {
 		return nil, awaitDeleted(ctx, p.w, cluster, namespaceRef(name))
 	}
-	return []string{fmt.Sprintf("%s: namespace %s stays, without the key: %s", cluster, name, regions.OneLine(why))}, nil
+	return []string{fmt.Sprintf("%s: deleted the CA key, but not namespace %s: %s", cluster, name, regions.OneLine(why))}, nil
 }
 
 func (p withdrawalPort) EndLeases(ctx context.Context, cluster, holder string) (stays []string, err error) {
@@ -46,7 +46,7 @@ func (p withdrawalPort) EndLeases(ctx context.Context, cluster, holder string) (
 	for _, name := range names {
 		err := c.EndLease(ctx, scope.Namespace, name, kube.LeaseRequest{Holder: holder, Duration: leaseTTL}, p.w.Now)
 		if held, taken := errors.AsType[*kube.Held](err); taken {
-			stays = append(stays, fmt.Sprintf("%s: Lease %s stays, since %s has it", cluster, name, who(held)))
+			stays = append(stays, fmt.Sprintf("%s: Lease %s was not deleted, because it is held by %s", cluster, name, who(held)))
 		} else if err != nil {
 			return stays, fmt.Errorf("delete Lease %s in %s: %w", name, cluster, err)
 		} else if err := awaitDeleted(ctx, p.w, cluster, leaseRef(scope.Namespace, name)); err != nil {
@@ -64,7 +64,8 @@ func (p withdrawalPort) EndAccess(ctx context.Context, cluster, leaver string) (
 		err := c.Delete(ctx, ref)
 		_, forbidden := errors.AsType[*kube.Forbidden](err)
 		if _, foreign := errors.AsType[*kube.NotOurs](err); forbidden || foreign {
-			stays = append(stays, fmt.Sprintf("%s: %s stays, if it is there: %s", cluster, ref, regions.OneLine(kube.Unnamed(err).Error())))
+			stays = append(stays, fmt.Sprintf("%s: %s was not deleted and may still exist: %s", cluster, ref,
+				regions.OneLine(kube.Unnamed(err).Error())))
 		} else if err != nil {
 			return stays, fmt.Errorf("delete %s in %s: %w", ref, cluster, err)
 		} else if err := awaitDeleted(ctx, p.w, cluster, ref); err != nil {
