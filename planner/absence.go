@@ -54,10 +54,10 @@ type absent struct {
 func (p *Plan) absent() []absent {
 	return slices.DeleteFunc([]absent{
 		{p.Evacuated(), "%s is evacuated", "%s is restored", "run " + BringBack(p.Evacuated())},
-		{p.Mute(), "%s cannot be reached", "%s answers", "wait until %s can be reached"},
+		{p.Mute(), "%s is unreachable", "%s is reachable", "wait until %s is reachable"},
 		{
-			p.NamespacesGoing(), "the namespace of %s is being deleted", "the namespace of %s is gone",
-			"wait until the namespace of %s is gone",
+			p.NamespacesGoing(), "the namespace in %s is being deleted", "the namespace in %s is fully deleted",
+			"wait until the namespace in %s is fully deleted",
 		},
 	}, func(a absent) bool { return len(a.names) == 0 })
 }
@@ -78,10 +78,10 @@ func (p *Plan) whyAway() string { return enumerate(p.said(func(a absent) string 
 func (p *Plan) Until() string {
 	out := p.said(func(a absent) string { return a.until })
 	if len(out) == 0 && len(p.ToReplace) > 0 {
-		return "`quorate replace` has brought back " + joinIDs(p.ToReplace)
+		return "`quorate replace` has replaced " + joinIDs(p.ToReplace)
 	}
 	if len(out) == 0 && len(p.DisksAtRisk) > 0 {
-		return "no disk is at risk any more"
+		return "no pod uses a terminating or lost PVC"
 	}
 	if len(out) == 0 {
 		for _, h := range p.Held {

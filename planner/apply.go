@@ -65,9 +65,9 @@ func toApply(d *draft, s *site) []regions.ObjectRef {
 }
 
 func namespaceSummary(s *site, namespaces []regions.ObjectRef) string {
-	verb := "create"
+	verb := "Create"
 	if s.state.NamespaceExists {
-		verb = "apply"
+		verb = "Apply"
 	}
 	return fmt.Sprintf("%s namespace %s in %s", verb, namespaces[0].Name, s.name)
 }
@@ -89,14 +89,14 @@ func holdBefore(pic *picture, d *draft, s *site, before string) string {
 		if p.live == nil || p.live.Partition >= p.live.Replicas || !p.templateChanged && !(pic.initialised && p.rollsByItself()) {
 			continue
 		}
-		why := "so that the new template does not restart pods by itself"
+		why := "prevents the new pod template from restarting pods automatically"
 		if !p.templateChanged {
-			why = "its controller could restart replicas by itself at any moment"
+			why = "the StatefulSet controller could otherwise restart pods at any time"
 		}
 		held := p.live.Replicas
 		before = d.add(Step{
 			ID: s.name + "/hold/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("hold %s/%s at its revisions (partition %d → %d)", s.name, p.name, p.live.Partition, held),
+			Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s (%d → %d)", s.name, p.name, p.live.Partition, held),
 			Why:     why, Payload: Payload{Pool: p.name, Partition: &held, TakeBack: p.released()},
 		}, before)
 	}
@@ -156,21 +156,21 @@ func applySummary(d *draft, s *site, refs []regions.ObjectRef) string {
 	}
 	switch {
 	case created+updated == 0 && len(refs) == 0:
-		return "record what quorate owns in " + s.name
+		return "Update the state ConfigMap in " + s.name
 	case created+updated == 0:
-		return fmt.Sprintf("take ownership of %s in %s", count(len(refs), "object"), s.name)
+		return fmt.Sprintf("Take ownership of %s in %s", count(len(refs), "object"), s.name)
 	case updated == 0:
-		return fmt.Sprintf("create %s in %s", count(created, "object"), s.name)
+		return fmt.Sprintf("Create %s in %s", count(created, "object"), s.name)
 	case created == 0:
-		return fmt.Sprintf("update %s in %s", count(updated, "object"), s.name)
+		return fmt.Sprintf("Update %s in %s", count(updated, "object"), s.name)
 	}
-	return fmt.Sprintf("create %d and update %s in %s", created, count(updated, "object"), s.name)
+	return fmt.Sprintf("Create %d and update %s in %s", created, count(updated, "object"), s.name)
 }
 
 func applyReason(s *site) string {
 	for _, p := range s.pools {
 		if p.live != nil && p.templateChanged {
-			return "the pod template changes; this step restarts no pod"
+			return "changes the pod template; no pod restarts in this step"
 		}
 	}
 	return ""

@@ -58,8 +58,9 @@ func renew(pic *picture, d *draft) {
 		if refs := s.former(); len(refs) > 0 {
 			d.link(Step{
 				ID: s.name + "/renew", Kind: KindApply, Cluster: s.name, Region: s.region,
-				Summary: "give the replicas of " + s.name + " their new pod template",
-				Why:     "they came back with the former one; this step restarts no pod", Payload: Payload{Objects: refs},
+				Summary: "Apply the new pod template in " + s.name,
+				Why:     "the replicas were recreated with the previous template; no pod restarts in this step",
+				Payload: Payload{Objects: refs},
 			})
 		}
 	}

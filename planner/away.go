@@ -67,14 +67,14 @@ func noteEvacuated(pic *picture, d *draft) {
 		doubt, left := pic.doubt(region.Name), slices.Contains(away, region.Name)
 		switch {
 		case left && doubt != "":
-			d.note(fmt.Sprintf("whether region %s is evacuated is not certain: %s. Until most clusters tell the same, its replicas count "+
-				"as down, and nothing is planned for it. Say it again: `quorate region restore %s`, or `quorate region evacuate %s`",
-				region.Name, doubt, region.Name, region.Name))
+			d.note(fmt.Sprintf("the clusters disagree on whether region %s is evacuated: %s. Until a majority agrees, its replicas "+
+				"count as down and the plan skips the region. To resolve this, run `quorate region restore %s` or `quorate region "+
+				"evacuate %s`", region.Name, doubt, region.Name, region.Name))
 		case left:
-			d.note("region " + region.Name + " is evacuated: its replicas count as down, and nothing is planned for it until `quorate " +
+			d.note("region " + region.Name + " is evacuated: its replicas count as down, and plans skip it until you run `quorate " +
 				"region restore " + region.Name + "`")
 		case doubt != "" && !slices.Contains(pic.Returns, region.Name):
-			d.note(fmt.Sprintf("region %s counts as not evacuated, though its record in some clusters differs: %s. To set that right: "+
+			d.note(fmt.Sprintf("region %s is treated as not evacuated, but some state ConfigMaps disagree: %s. To correct them, run "+
 				"`quorate region restore %s`", region.Name, doubt, region.Name))
 		}
 	}

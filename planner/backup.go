@@ -33,22 +33,22 @@ func refuseWithoutBackup(pic *picture, d *draft) {
 		noteUnasked(pic.Backup, d)
 		return
 	}
-	message, hint := "", "back the database up, then run the same command again"
+	message, hint := "", "back up the database, then re-run the command"
 	switch ended := pic.Backup.Ended; {
 	case pic.Backup.Problem != "":
-		message = "nobody knows when the database was backed up last: " + pic.Backup.Problem
-		hint = "make sure that it can be asked, or name a command in rollout.backupCommand that tells the time; then run the same " +
-			"command again"
+		message = "cannot determine the time of the latest backup: " + pic.Backup.Problem
+		hint = "make sure the database can be queried, or set rollout.backupCommand to a command that prints the time of the latest " +
+			"backup; then re-run the command"
 	case ended.IsZero():
 		message = "the database has no backup"
 	case pic.Now.Sub(ended) > most:
-		message = fmt.Sprintf("the latest backup ended at %s, %s ago", ended.UTC().Format(time.RFC3339),
+		message = fmt.Sprintf("the latest backup finished at %s (%s ago)", ended.UTC().Format(time.RFC3339),
 			pic.Now.Sub(ended).Round(time.Minute))
 	default:
 		return
 	}
 	d.refuse(Refusal{
-		Code: "no-backup", Message: fmt.Sprintf("%s; rollout.requireBackup asks for one of the last %s", message,
+		Code: "no-backup", Message: fmt.Sprintf("%s; rollout.requireBackup requires a backup from the last %s", message,
 			pic.Topology.Spec.Rollout.RequireBackup),
 		Hint: hint,
 	})
@@ -64,12 +64,11 @@ func noteUnasked(b Backup, d *draft) {
 			words[i] = ShellWord(valueText(word))
 		}
 		d.plan.Unasked = append(d.plan.Unasked, "rollout.backupCommand")
-		d.note("nobody has asked for the latest backup, since looking runs no program that a file names. The run asks first, by " +
-			"rollout.backupCommand: " +
-			strings.Join(words, " ") + ". To ask now, pass --run-backup-command")
+		d.note("the latest backup was not checked, because planning does not execute commands from the topology file. Before making " +
+			"changes, the run executes rollout.backupCommand: " + strings.Join(words, " ") + ". To check now, pass --run-backup-command")
 	case b.Forbidden:
 		d.plan.Unasked = append(d.plan.Unasked, "rollout.requireBackup")
-		d.note("the database was not asked for its latest backup, since these credentials may run no command in its pods. The run asks " +
-			"first, as rollout.requireBackup wants")
+		d.note("the latest backup was not checked: no permission to exec into the database pods. The run checks it before making " +
+			"changes (rollout.requireBackup)")
 	}
 }

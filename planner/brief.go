@@ -14,16 +14,16 @@ func (p *Plan) Brief() string {
 	switch n := p.Summary.Added; n {
 	case 0:
 	case 1:
-		text += "1 starts, "
+		text += "1 to start, "
 	default:
-		text += fmt.Sprintf("%d start, ", n)
+		text += fmt.Sprintf("%d to start, ", n)
 	}
 	switch n := p.Summary.Removed; n {
 	case 0:
 	case 1:
-		text += "1 leaves for good, "
+		text += "1 to remove permanently, "
 	default:
-		text += fmt.Sprintf("%d leave for good, ", n)
+		text += fmt.Sprintf("%d to remove permanently, ", n)
 	}
 	return text + restarts(p) + "." + tokens(p)
 }
@@ -38,9 +38,9 @@ func tokens(p *Plan) string {
 	case 0:
 		return ""
 	case 1:
-		return " Credentials: 1 is issued."
+		return " DNS server tokens: 1 to issue."
 	}
-	return fmt.Sprintf(" Credentials: %d are issued.", n)
+	return fmt.Sprintf(" DNS server tokens: %d to issue.", n)
 }
 
 // replacedIn counts the replicas that get a new disk.
@@ -57,29 +57,29 @@ func replacedIn(p *Plan) int {
 func restarts(p *Plan) string {
 	switch n := replacedIn(p); {
 	case n == 1:
-		return "1 is replaced, no other restarts"
+		return "1 to replace, no other restarts"
 	case n > 1:
-		return fmt.Sprintf("%d are replaced, one at a time", n)
+		return fmt.Sprintf("%d to replace, one at a time", n)
 	}
 	if n, how := ending(p); n > 0 {
-		return fmt.Sprintf("%d end%s", n, how)
+		return fmt.Sprintf("%d to %s", n, how)
 	}
 	n := p.Summary.Disruptive
 	for _, s := range p.Steps {
 		switch {
 		case s.Payload.Fault == FaultIsolate:
-			return fmt.Sprintf("%d are cut off, and may restart", n)
+			return fmt.Sprintf("%d to isolate (they may restart)", n)
 		case s.Payload.Fault.Cuts():
 			n = 0
 		}
 	}
 	switch n {
 	case 0:
-		return "none restarts"
+		return "0 to restart"
 	case 1:
-		return "1 restarts"
+		return "1 to restart"
 	default:
-		return fmt.Sprintf("%d restart%s", n, pace(p))
+		return fmt.Sprintf("%d to restart%s", n, pace(p))
 	}
 }
 

@@ -130,7 +130,7 @@ func listClusters(pic *picture, d *draft) {
 		case s.namespaceGoes():
 			d.note(s.goesText())
 		case s.absent == Silent && !s.leaves:
-			d.note(s.name + " does not answer: its replicas count as down, and nothing is planned for it until it answers")
+			d.note("cluster " + s.name + " is unreachable: its replicas count as down, and the plan skips it")
 		}
 	}
 	noteEvacuated(pic, d)
@@ -141,7 +141,7 @@ func listClusters(pic *picture, d *draft) {
 func (s *site) view() ClusterView {
 	state, trouble := s.answer.State, s.answer.Unreachable
 	if s.namespaceGoes() {
-		trouble = "its namespace " + state.Namespace + " is being deleted"
+		trouble = "namespace " + state.Namespace + " is being deleted"
 	}
 	return ClusterView{
 		Name: s.name, Region: s.region, Reachable: trouble == "", Error: trouble, Evacuated: s.absent == Evacuated,

@@ -15,17 +15,17 @@ type calm struct {
 
 func (c calm) refuse(pic *picture, d *draft) {
 	if p := regions.Paused(pic.answers); p != nil {
-		d.refuse(Refusal{Code: "paused", Message: p.Reason(), Hint: "find out why; `quorate resume` ends it"})
+		d.refuse(Refusal{Code: "paused", Message: p.Reason(), Hint: "find out why the deployment was paused, then run `quorate resume`"})
 	}
 	refuseMoving(pic, d)
 	refuseLeavers(pic, d)
 	if away := pic.away(); len(away) > 0 {
-		d.refuseAway(away, "", c.begins+" only while all is well, and "+d.plan.whyAway())
+		d.refuseAway(away, "", c.begins+" requires a fully healthy deployment, but "+d.plan.whyAway())
 		return
 	}
 	if !pic.initialised {
 		d.refuse(Refusal{
-			Code: "not-installed", Message: "there is nothing to lose yet: the database is not installed",
+			Code: "not-installed", Message: "the database is not installed yet",
 			Hint: "finish the installation first: quorate apply",
 		})
 		return
@@ -36,8 +36,8 @@ func (c calm) refuse(pic *picture, d *draft) {
 		}
 		if len(p.site.state.Adrift(p.name)) > 0 {
 			d.refuse(Refusal{
-				Code: "set-gone", Cluster: p.site.name, Message: p.site.missingSet(p.name) + ", and its pods run on without it",
-				Hint: "have it made anew around them first: quorate apply",
+				Code: "set-gone", Cluster: p.site.name, Message: p.site.missingSet(p.name) + ", and its pods are orphaned",
+				Hint: "recreate the StatefulSet first (its pods keep running): quorate apply",
 			})
 			continue
 		}
@@ -51,8 +51,9 @@ func (c calm) refuse(pic *picture, d *draft) {
 	}
 	if down := c.down(pic, d); len(down) > 0 {
 		d.refuse(Refusal{
-			Code: "replicas-down", Message: c.begins + " only while all is well, and these replicas are down: " + strings.Join(down, ", "),
-			Hint: "bring them back first: quorate apply",
+			Code: "replicas-down", Message: c.begins + " requires a fully healthy deployment, but these replicas are down: " +
+				strings.Join(down, ", "),
+			Hint: "recover these replicas first: quorate apply",
 		})
 	}
 }

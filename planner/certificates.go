@@ -11,8 +11,8 @@ import (
 // certify gives the replicas of every cluster the certificates that they need, before any of them starts or restarts.
 func certify(pic *picture, d *draft) {
 	if pic.Topology.Secure() && !regions.RequiresCertificates(pic.Topology) {
-		d.note("the replicas talk to one another in the clear, and to clients with certificates and without: once all clients use https, " +
-			"remove tls.certificates")
+		d.note("traffic between replicas is unencrypted, and clients can connect with or without a certificate: once all clients use " +
+			"https, remove tls.certificates from the topology")
 	}
 	if pic.Topology.BringsCertificates() {
 		useBrought(pic, d)
@@ -28,11 +28,11 @@ func certify(pic *picture, d *draft) {
 	ends := certificates.AuthorityEnds(pic.answers)
 	switch {
 	case certificates.Move(target) == certificates.MoveTrustBoth:
-		d.note("once the replicas of all clusters trust the next certificate authority too, give every client a new certificate " +
-			"(`quorate certs client`), then run `quorate certs rotate --finish`")
+		d.note("once the replicas in all clusters trust the new CA, issue a new certificate to every client (`quorate certs client`), " +
+			"then run `quorate certs rotate --finish`")
 	case target == present && !ends.IsZero() && ends.Sub(pic.Now) < certificates.Lifetime/2:
-		d.note("the certificate authority ends " + ends.UTC().Format(time.DateOnly) +
-			", and no certificate is valid for longer: replace it with `quorate certs rotate --ca`")
+		d.note("the CA expires on " + ends.UTC().Format(time.DateOnly) + ", and no certificate is valid beyond that date: rotate the CA " +
+			"with `quorate certs rotate --ca`")
 	}
 }
 
@@ -50,9 +50,9 @@ func issueDue(pic *picture, d *draft, present, target int) {
 		}
 		why := certificates.DueIn(pic.Topology, s.name, s.state.Certificates, pic.Now)
 		if why == "" && pic.Rotation == RotateCertificates {
-			why = "you asked for new ones"
+			why = "rotation was requested"
 		}
-		step := certificatesStep(s, "", "issue the certificates of "+s.name, why, generation)
+		step := certificatesStep(s, "", "Issue certificates for "+s.name, why, generation)
 		if why == "" && s.unproven() { // before any move that depends on it
 			step = unprovenStep(s, generation)
 		} else if why == "" || (s.certified() || pic.replacement() > 0) && generation < target {
@@ -89,14 +89,14 @@ func replaceAuthority(pic *picture, d *draft, target int) {
 }
 
 func replacingStep(s *site, generation int) Step {
-	id, summary := "/finish", "have the replicas of "+s.name+" trust the next certificate authority alone"
+	id, summary := "/finish", "Remove the old CA from the trust bundle in "+s.name
 	switch certificates.Move(generation) {
 	case certificates.MoveTrustBoth:
-		id, summary = "/begin", "have the replicas of "+s.name+" trust the next certificate authority too"
+		id, summary = "/begin", "Add the new CA to the trust bundle in "+s.name
 	case certificates.MoveIssue:
-		id, summary = "/move", "issue the certificates of "+s.name+" by the next authority"
+		id, summary = "/move", "Issue certificates for "+s.name+" from the new CA"
 	}
-	return certificatesStep(s, id, summary, "the certificate authority is replaced", generation)
+	return certificatesStep(s, id, summary, "part of the CA rotation", generation)
 }
 
 // replaceLost has the replicas trust the next authority beside the one whose key is lost. Clusters that keep their certificates
@@ -109,7 +109,7 @@ func replaceLost(pic *picture, d *draft, generation int) {
 			continue
 		}
 		step := replacingStep(s, generation)
-		step.Why = "the key of the present one is lost"
+		step.Why = "the private key of the current CA is lost"
 		if slices.Contains(without, s.name) {
 			step.Payload.Together = true
 			anew = append(anew, step)
@@ -125,8 +125,8 @@ func replaceLost(pic *picture, d *draft, generation int) {
 func (s *site) unproven() bool { return s.state.Record.Trust.Unproven != "" }
 
 func unprovenStep(s *site, generation int) Step {
-	why := "run " + s.state.Record.Trust.Unproven + " ended before it saw that"
-	return certificatesStep(s, "", "have the replicas of "+s.name+" show the certificates that they were given", why, generation)
+	why := "run " + s.state.Record.Trust.Unproven + " stopped before verifying this"
+	return certificatesStep(s, "", "Verify that the replicas in "+s.name+" serve their new certificates", why, generation)
 }
 
 func certificatesStep(s *site, suffix, summary, why string, generation int) Step {

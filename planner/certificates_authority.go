@@ -176,26 +176,24 @@ func refuseUnsigned(pic *picture, d *draft) {
 	}
 	switch pic.signer() {
 	case signerGone:
-		d.note("a new certificate authority is made: the certificates that clients have are no longer accepted, so give every client a " +
-			"new one (`quorate certs client`)")
+		d.note("a new CA will be created, and existing client certificates will be rejected: issue a new certificate to every client " +
+			"(`quorate certs client`)")
 	case signerLost:
 		noteLost(pic, d)
 	default:
 		if pic.CA.Unread != "" && (len(pic.certifiedClusters()) > 0 || pic.hadClients()) {
-			d.note("whether a cluster keeps the key of the certificate authority could not be looked for, so whoever applies this may be " +
-				"told that it is lost: " + pic.CA.Unread)
+			d.note("cannot check whether any cluster has the CA key, so applying this plan may fail with a lost CA key: " + pic.CA.Unread)
 		}
 	}
 }
 
 // noteLost says what follows from the loss of the authority's key.
 func noteLost(pic *picture, d *draft) {
-	d.note("no cluster keeps the key of the certificate authority: the replicas go on trusting it beside a new one. " +
-		strings.Join(pic.CA.Trust.Told, "; "))
+	d.note("no cluster has the CA key: the replicas will trust both the current CA and a new CA. " + strings.Join(pic.CA.Trust.Told, "; "))
 	if without := pic.withoutKeys(); len(without) > 0 {
-		d.note(fmt.Sprintf("the keys of the replicas of %s are gone too, so that these show certificates of the new authority at once: "+
-			"clients that do not trust it yet are refused there, "+
-			"and so are new connections between replicas, for the moment in which they read their files", strings.Join(without, ", ")))
+		d.note(fmt.Sprintf("the private keys of the replicas in %s are also lost, so these replicas switch to certificates from the new "+
+			"CA immediately: clients that do not trust the new CA cannot connect to them, and new connections between replicas fail "+
+			"briefly while the certificates reload", strings.Join(without, ", ")))
 	}
 }
 
@@ -210,32 +208,31 @@ func (in Input) withoutKeys() []string {
 // RefusedCA says why certificates cannot be issued, and what to do. It returns nil if they can.
 func RefusedCA(in Input) *Refusal {
 	secret := regions.CAName(in.Topology.Metadata.Name)
-	restore := fmt.Sprintf("put Secret %s back from a backup, into the namespace of the same name of one cluster", secret)
+	restore := fmt.Sprintf("restore Secret %s from a backup into the namespace of the same name in any one cluster", secret)
 	told := strings.Join(in.CA.Trust.Told, "; ")
 	switch in.signer() {
 	case signerAway:
 		return &Refusal{
-			Code: "ca-away", Message: fmt.Sprintf("no cluster that answers keeps the key of the certificate authority, and %s may keep it",
-				strings.Join(in.away(), ", ")),
-			Hint: "run the same command again once every cluster answers",
+			Code: "ca-away", Message: fmt.Sprintf("no reachable cluster has the CA key; it may be in %s", strings.Join(in.away(), ", ")),
+			Hint: "re-run the command when all clusters are reachable",
 		}
 	case signerSpoilt:
-		return &Refusal{Code: "ca-unfit", Message: in.CA.Problem, Hint: "mend that, then run the same command again"}
+		return &Refusal{Code: "ca-unfit", Message: in.CA.Problem, Hint: "fix the CA Secret, then re-run the command"}
 	case signerForeign:
 		return &Refusal{
-			Code: "ca-foreign", Message: fmt.Sprintf("the certificate authority in Secret %s of %s is not the one that the replicas "+
-				"trust (%s)", secret, strings.Join(in.CA.KeptIn, ", "), told),
-			Hint: "put the right one back from a backup; if there is none, delete this Secret in these clusters, then run `quorate certs " +
-				"rotate --ca`, which makes a new one",
+			Code: "ca-foreign", Message: fmt.Sprintf("the CA in Secret %s in %s is not the CA that the replicas trust (%s)", secret,
+				strings.Join(in.CA.KeptIn, ", "), told),
+			Hint: "restore the correct Secret from a backup; without a backup, delete the Secret in these clusters, then create a new " +
+				"CA with `quorate certs rotate --ca`",
 		}
 	case signerGone:
 		if in.NewCA {
 			return nil
 		}
 		return &Refusal{
-			Code: "ca-gone", Message: "only disks are left of the database, and no cluster keeps the key of its certificate authority: a " +
-				"new one means that every client needs a new certificate",
-			Hint: restore + "; if there is none, have a new authority made: quorate apply --new-ca",
+			Code: "ca-gone", Message: "only the database's volumes remain, and no cluster has the CA key: with a new CA, every client " +
+				"needs a new certificate",
+			Hint: restore + "; without a backup, create a new CA: quorate apply --new-ca",
 		}
 	case signerLost:
 		return in.refusedWhileLost(restore, told)
@@ -247,28 +244,28 @@ func RefusedCA(in Input) *Refusal {
 // refusedWhileLost is for replicas that run while the key of their authority is lost. Only a replacement of the authority is
 // allowed, and only if it is known which authorities to trust meanwhile.
 func (in Input) refusedWhileLost(restore, told string) *Refusal {
-	afresh := "stop all replicas at once (kubectl scale statefulset --replicas=0, in every cluster) and run `quorate apply --new-ca`, " +
-		"which starts them with new certificates"
+	afresh := "stop all replicas at once (kubectl scale statefulset --replicas=0, in every cluster) and run `quorate apply --new-ca` to " +
+		"start them with new certificates"
 	switch without := in.withoutKeys(); {
 	case in.Rotation != RotateAuthority:
 		return &Refusal{
-			Code: codeLostCA, Message: "the replicas trust a certificate authority whose key no cluster keeps, so that nobody can issue " +
-				"certificates" + in.dueText(),
-			Hint: restore + "; if there is none, `quorate certs rotate --ca` makes a new authority, and the replicas go on trusting the " +
-				"present one",
+			Code: codeLostCA, Message: "cannot issue certificates: no cluster has the private key of the CA that the replicas trust" +
+				in.dueText(),
+			Hint: restore + "; without a backup, create a new CA with `quorate certs rotate --ca` (the replicas keep trusting the " +
+				"current CA)",
 		}
 	case in.CA.Trust.Trusted == "":
 		return &Refusal{
-			Code: "ca-unknown", Message: "no cluster keeps the key of the certificate authority, and it is not known whom most of the " +
-				"replicas trust: " + told,
-			Hint: restore + "; if there is none, " + afresh,
+			Code: "ca-unknown", Message: "no cluster has the CA key, and quorate cannot determine which CA a majority of replicas " +
+				"trust: " + told,
+			Hint: restore + "; without a backup, " + afresh,
 		}
 	case len(without) > 0 && in.Profile.Certificates.TrustedAtStart:
 		return &Refusal{
-			Code: "ca-keyless", Hint: fmt.Sprintf("put Secret %s of %s back from a backup; if there is none, %s",
+			Code: "ca-keyless", Hint: fmt.Sprintf("restore Secret %s in %s from a backup; without a backup, %s",
 				regions.CertificatesName(in.Topology.Metadata.Name), strings.Join(without, ", "), afresh),
-			Message: fmt.Sprintf("the keys of the replicas of %s are gone too, and replicas of this database learn only as they start "+
-				"whom to trust: they would refuse one another", strings.Join(without, ", ")),
+			Message: fmt.Sprintf("the CA key and the private keys of the replicas in %s are lost, and this database loads trusted CAs "+
+				"only at startup: after a CA rotation, the replicas would reject each other's certificates", strings.Join(without, ", ")),
 		}
 	}
 	return nil

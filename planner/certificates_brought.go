@@ -28,9 +28,9 @@ func useBrought(pic *picture, d *draft) {
 	}
 	refuseNewIssuer(pic, d)
 	refuseUnhanded(pic, d)
-	issued.steps(d, "", "have the replicas of %s use the certificates that others issued", func(s *site) string {
+	issued.steps(d, "", "Load the externally issued certificates in %s", func(s *site) string {
 		if issued.awaited || s.unproven() || certificates.Changed(pic.Topology, s.name, pic.answers) {
-			return "they are new"
+			return "new certificates were issued"
 		}
 		return ""
 	})
@@ -59,8 +59,8 @@ func renewalHint(pic *picture, s *site) string {
 	if first, _ := certificates.Lasts(pic.Topology, s.name, pic.answers); first.Authority != "" {
 		return HowToRenew(pic.Topology, s.name)
 	}
-	return "the certificate of these replicas has to be valid for " + strings.Join(certificates.Names(pic.Topology, s.cluster), ", ") +
-		" and 127.0.0.1"
+	return "the replicas' certificate must be valid for " + strings.Join(certificates.Names(pic.Topology, s.cluster),
+		", ") + " and 127.0.0.1"
 }
 
 // UnfitCertificates says what is wrong with the certificates that others brought into a cluster, one sentence per problem.
@@ -111,10 +111,10 @@ func refuseNewIssuer(pic *picture, d *draft) {
 			}
 			d.refuse(Refusal{
 				Code: "issuer-changed", Cluster: s.name,
-				Message: fmt.Sprintf("%s: another issuer is to sign Certificate/%s, and not all replicas trust both authorities", s.name,
-					o.Ref.Name),
-				Hint: "keep the former issuer, write the certificates of both authorities into tls.alsoTrust, and run `quorate apply`; " +
-					"then change the issuer",
+				Message: fmt.Sprintf("%s: the issuer of Certificate/%s would change, but not all replicas trust both the old and the "+
+					"new CA", s.name, o.Ref.Name),
+				Hint: "keep the previous issuer, add both CA certificates to tls.alsoTrust, and run `quorate apply`; then change the " +
+					"issuer",
 			})
 		}
 	}
@@ -129,8 +129,8 @@ func refuseUnhanded(pic *picture, d *draft) {
 		}
 		d.refuse(Refusal{
 			Code: "issuer-changed", Cluster: s.name,
-			Message: s.name + ": newer certificates wait to be handed on, and not all replicas may trust who issued them",
-			Hint:    "keep tls.handOn: " + regions.HandOnEnabled + " and run `quorate certs renew`; then remove it",
+			Message: s.name + ": renewed certificates have not been distributed yet, and some replicas may not trust their CA",
+			Hint:    "keep tls.handOn: " + regions.HandOnEnabled + " and run `quorate certs renew`; then remove tls.handOn",
 		})
 	}
 }

@@ -27,10 +27,9 @@ func noteAuthorityEnds(pic *picture, d *draft) {
 func RenewsItself(t *regions.Topology, states []regions.ClusterState) string {
 	for _, s := range states {
 		if certs := s.Certificates; certs != nil && certs.RenewsItself != "" && !regions.HandsOn(t) {
-			return fmt.Sprintf("cert-manager renews the authority of %s by itself (Certificate %s), with a new key: replicas refuse what "+
-				"it issues then, until `quorate apply` has them trust it. "+
-				"Write tls.handOn: %s, which has the replicas trust it first, or privateKey.rotationPolicy: Never into that Certificate",
-				s.Cluster, certs.RenewsItself, regions.HandOnEnabled)
+			return fmt.Sprintf("cert-manager automatically renews the CA of %s (Certificate %s) with a new key: replicas will reject "+
+				"certificates from the renewed CA until you run `quorate apply`. Set tls.handOn: %s so that replicas trust the new CA "+
+				"first, or set privateKey.rotationPolicy: Never in that Certificate", s.Cluster, certs.RenewsItself, regions.HandOnEnabled)
 		}
 	}
 	return ""
@@ -47,15 +46,14 @@ func AuthorityEndsFirst(t *regions.Topology, cluster string, all []regions.Clust
 	if first.Authority == "" {
 		return ""
 	}
-	return fmt.Sprintf("the certificates of %s do for no longer than %s: their authority %s ends then, and from that day on replicas "+
-		"refuse one another. Before that day, %s",
-		cluster, first.At.UTC().Format(time.DateOnly), regions.InLine(first.Authority), HowToRenew(t, cluster))
+	return fmt.Sprintf("the certificates in %s stop working on %s, when their CA %s expires; replicas will then reject each other. "+
+		"Before that date, %s", cluster, first.At.UTC().Format(time.DateOnly), regions.InLine(first.Authority), HowToRenew(t, cluster))
 }
 
 // HowToRenew says how to have the certificates of a cluster issued anew by an authority that lasts.
 func HowToRenew(t *regions.Topology, cluster string) string {
 	if !t.AsksCertManager() {
-		return "have them issued by an authority that lasts, write both authorities into ca.crt meanwhile, and run `quorate apply`"
+		return "reissue the certificates from a longer-lived CA, put both CAs in ca.crt during the transition, and run `quorate apply`"
 	}
 	c, _ := t.ClusterByName(cluster)
 	var names []string
@@ -65,8 +63,8 @@ func HowToRenew(t *regions.Topology, cluster string) string {
 	renew := fmt.Sprintf("run `cmctl renew --context %s --namespace %s %s`, then `quorate apply`", c.Context, c.Namespace,
 		strings.Join(names, " "))
 	if regions.HandsOn(t) {
-		return "give the issuer an authority that lasts, " + renew
+		return "give the issuer a longer-lived CA, " + renew
 	}
-	return "write the certificates of the present authority and of one that lasts into tls.alsoTrust and run `quorate apply`; then give " +
-		"the issuer the next one, " + renew
+	return "add the current CA and a longer-lived CA to tls.alsoTrust and run `quorate apply`; then switch the issuer to the new CA, " +
+		renew
 }

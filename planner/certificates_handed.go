@@ -44,7 +44,7 @@ func isCertificate(ref regions.ObjectRef) bool {
 // handOn gives the replicas the certificates of cert-manager in the same order in which quorate replaces its own: first all
 // replicas trust the new authorities, then they get the certificates, and last they stop trusting former authorities.
 func (i issuance) handOn(d *draft) {
-	changed := i.steps(d, "/trust", "have the replicas of %s trust those who issue the certificates", i.trustDue)
+	changed := i.steps(d, "/trust", "Add the issuer's CA to the trust bundle in %s", i.trustDue)
 	if i.restartsToTrust(changed) {
 		return // handOnLate does the rest
 	}
@@ -73,11 +73,11 @@ func (i issuance) restartsToTrust(changed bool) bool {
 func (i issuance) trustDue(s *site) string {
 	switch {
 	case s.unproven():
-		return "run " + s.state.Record.Trust.Unproven + " ended before it saw that they do"
+		return "run " + s.state.Record.Trust.Unproven + " stopped before verifying that the replicas loaded it"
 	case i.awaited:
-		return "certificates are being issued"
+		return "new certificates are being issued"
 	case certificates.TrustChanged(i.Topology, s.name, i.answers):
-		return "the authority is another one"
+		return "the CA has changed"
 	}
 	return ""
 }
@@ -89,16 +89,16 @@ func (i issuance) forgetFormer(d *draft) {
 	if first < 0 || !i.awaited && !certificates.Forgets(i.Topology, i.sites[first].name, i.answers) {
 		return
 	}
-	i.steps(d, "/forget", "have the replicas of %s trust no former authority", func(*site) string {
-		return "all have certificates of the present one"
+	i.steps(d, "/forget", "Remove old CAs from the trust bundle in %s", func(*site) string {
+		return "all replicas have certificates from the current CA"
 	})
 }
 
 // handCertificates gives the replicas the certificates that cert-manager issued.
 func (i issuance) handCertificates(d *draft) {
-	i.steps(d, "", "give the replicas of %s the certificates that cert-manager issued", func(s *site) string {
+	i.steps(d, "", "Distribute the cert-manager certificates to the replicas in %s", func(s *site) string {
 		if i.awaited || certificates.IssuedAnew(i.Topology, s.name, i.answers) {
-			return "they are new"
+			return "new certificates were issued"
 		}
 		return ""
 	})
@@ -150,16 +150,17 @@ func Distrust(t *regions.Topology, cluster string, states []regions.ClusterState
 			trusts = s.Certificates.Trusted
 		}
 		if s.Record.Trust.Unproven != "" {
-			out = append(out, "the replicas of "+s.Cluster+" to read whom they trust")
+			out = append(out, "the replicas in "+s.Cluster+" to reload their trust bundle")
 		}
 		present := certificates.Held{Trusted: trusts, Chains: offered.Chains}
 		for _, want := range certificates.OfOthers(t) {
 			if why := present.Problem(want, nil, now); why != "" {
-				out = append(out, fmt.Sprintf("the replicas of %s to accept %s of %s, which %s", s.Cluster, want.File, cluster, why))
+				out = append(out, fmt.Sprintf("the replicas in %s to accept certificate %s of %s, which %s", s.Cluster, want.File,
+					cluster, why))
 			}
 		}
 		for _, id := range unread(t, s) {
-			out = append(out, id.String()+" to restart, since it reads only then whom it trusts")
+			out = append(out, id.String()+" to restart (it loads trusted CAs only at startup)")
 		}
 	}
 	return out
@@ -198,11 +199,11 @@ func shortLived(t *regions.Topology, state regions.ClusterState, all []regions.C
 	if first.At.IsZero() || first.At.Sub(begins) >= certificates.LeastHandedOn {
 		return ""
 	}
-	of := "they"
+	of := "the first"
 	if first.Authority != "" {
-		of = "their authority " + regions.InLine(first.Authority)
+		of = "CA " + regions.InLine(first.Authority)
 	}
-	return fmt.Sprintf("its certificates do for %d days (%s ends %s), and with tls.handOn somebody has to hand on the next ones: %d days "+
-		"are the least",
-		int(first.At.Sub(begins).Hours()/24), of, first.At.UTC().Format(time.DateOnly), int(certificates.LeastHandedOn.Hours()/24))
+	return fmt.Sprintf("the certificates are valid for only %d days (%s expires on %s); tls.handOn requires at least %d days, because "+
+		"each renewal must be distributed by running quorate", int(first.At.Sub(begins).Hours()/24), of,
+		first.At.UTC().Format(time.DateOnly), int(certificates.LeastHandedOn.Hours()/24))
 }

@@ -34,13 +34,13 @@ func compareObjects(pic *picture, d *draft) {
 			noteLeft(d, s, o)
 			if change := objectChange(s.name, o); change != nil {
 				if madeAnew(o) {
-					change.Note = "the Job is deleted and runs again, as Helm does with a hook"
+					change.Note = "Helm hook: the Job is deleted and runs again"
 				}
 				if pods := s.state.Adrift(o.Ref.Name); o.Ref.Is("StatefulSet") && len(pods) > 0 {
-					change.Note = "made anew around " + joinIDs(idsOf(pods)) + ", which run on"
+					change.Note = "recreated; adopts the running pods " + joinIDs(idsOf(pods))
 				}
 				if o.Ref.Is("StatefulSet") && s.makesOtherVolumes(o.Ref.Name) {
-					change.Note = "deleted around its pods, which run on, and made anew"
+					change.Note = "recreated without deleting its pods"
 				}
 				if managers := pic.forces(o); len(managers) > 0 {
 					change.Note = "overwrites field manager " + strings.Join(managers, ", ")
@@ -78,7 +78,7 @@ func objectChange(cluster string, o regions.ObjectState) *ObjectChange {
 		return nil
 	}
 	if len(o.Shared) > 0 {
-		change.Note = "takes over the fields that " + strings.Join(o.Shared, ", ") + " set to quorate's values"
+		change.Note = "takes ownership of fields that " + strings.Join(o.Shared, ", ") + " set to the same values"
 	}
 	return change
 }

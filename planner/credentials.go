@@ -66,7 +66,7 @@ func credentialDue(receiver, peer regions.ClusterState) string {
 		}
 	}
 	if credential.Due == "" && owner != account {
-		return "its token is for another ServiceAccount"
+		return "the token belongs to a different ServiceAccount"
 	}
 	return credential.Due
 }
@@ -101,10 +101,10 @@ func whyDue(peers, reasons []string) string {
 func (d DueCredentials) Summary() string {
 	var texts []string
 	if len(d.Peers) > 0 {
-		texts = append(texts, "watch "+enumerate(d.Peers))
+		texts = append(texts, "add tokens for "+enumerate(d.Peers))
 	}
 	if len(d.Extra) > 0 {
-		texts = append(texts, "forget "+enumerate(d.Extra))
+		texts = append(texts, "remove tokens for "+enumerate(d.Extra))
 	}
-	return fmt.Sprintf("let the name server of %s %s", d.Cluster, strings.Join(texts, ", and "))
+	return fmt.Sprintf("Update the DNS server credentials in %s (%s)", d.Cluster, strings.Join(texts, "; "))
 }

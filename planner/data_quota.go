@@ -19,8 +19,8 @@ func SpaceAsks(in Input) *kustomize.Space {
 
 // FullText says that the database takes no writes for lack of space, and what to do.
 func FullText(how kustomize.Space) string {
-	return fmt.Sprintf("it is full (alarm %s); raise %s, or make room as `quorate status` says, and `quorate apply` disarms the alarm",
-		how.WayOut.Alarm, how.WayOut.Field)
+	return fmt.Sprintf("the data quota is exhausted (alarm %s); raise %s or free space as shown by `quorate status`, then run `quorate "+
+		"apply` to disarm the alarm", how.WayOut.Alarm, how.WayOut.Field)
 }
 
 // onlyQuota reports whether a field of a pod template changes in nothing but that limit.
@@ -88,7 +88,7 @@ func CrampedText(m answers.Space) string {
 	if m.Quota == 0 {
 		return "the quota of " + regions.InLine(m.Host) + " is unknown: neither the member nor its pod template reports it"
 	}
-	return fmt.Sprintf("%s holds %s, which leaves less than a tenth of a quota of %s", regions.InLine(m.Host),
+	return fmt.Sprintf("%s holds %s of data, which leaves less than a tenth of the %s quota free", regions.InLine(m.Host),
 		regions.SizeText((m.Size+mebibyte-1)/mebibyte*mebibyte), regions.SizeText(m.Quota))
 }
 
@@ -124,17 +124,19 @@ func checkQuota(pic *picture, d *draft) {
 	at := slices.IndexFunc(tight, func(c cramped) bool { return c.planned })
 	switch {
 	case at >= 0 && (lowers || len(changes) > 0 && isFull(pic)):
-		hint := "write a larger " + how.WayOut.Field + ", or make room first as `quorate status` says"
+		hint := "increase " + how.WayOut.Field + ", or first free space as shown by `quorate status`"
 		if pic.GoesBack {
-			hint = "put the former values into the topology, but keep " + how.WayOut.Field + " as it is now, and run `quorate apply`"
+			hint = "restore the previous values in the topology, but keep the current " + how.WayOut.Field + ", and run `quorate apply`"
 		}
 		d.refuse(Refusal{
-			Code: "quota-too-small", Message: "the database could not write afterwards: " + CrampedText(tight[at].Space), Hint: hint,
+			Code: "quota-too-small", Message: "the database would reject writes after this change: " + CrampedText(tight[at].Space),
+			Hint: hint,
 		})
 	case lowers && len(pic.Space) == 0:
-		d.note("the quota of the data is lowered, and it is not known how much the members hold: one that holds more stops all writes")
+		d.note("this plan lowers the data quota, but the members' data sizes are unknown: if any member exceeds the new quota, the " +
+			"database rejects all writes")
 	case isFull(pic) && len(tight) > 0 && len(changes) == 0:
-		d.note("the database takes no writes, and no healthy replica is touched meanwhile: " + FullText(*how))
+		d.note("the database is rejecting writes, so no healthy replica is restarted: " + FullText(*how))
 	}
 }
 
@@ -143,7 +145,7 @@ func checkQuota(pic *picture, d *draft) {
 func disarmEarly(pic *picture, d *draft) {
 	unknown := len(pic.Space) == 0 && setsQuota(pic) && unverifiedRun(pic) != ""
 	if pic.Profile.Hooks.Space != nil && (unknown || isFull(pic) && len(crampedMembers(pic)) == 0) && !raisesQuota(pic) {
-		disarm(pic, d, "if every member has room")
+		disarm(pic, d, "only if every member is below its data quota")
 	}
 }
 
@@ -164,10 +166,10 @@ func disarmLate(pic *picture, d *draft) {
 	})
 	if putOff || slices.ContainsFunc(crampedMembers(pic), func(c cramped) bool { return !c.planned }) {
 		mayBeFull(d)
-		d.putOff(disarmStep(pic, ""), "some members do not get the new quota yet")
+		d.putOff(disarmStep(pic, ""), "some members do not have the new data quota yet")
 		return
 	}
-	disarm(pic, d, "if it is raised, and every member has room by its new quota; until then that alarm alone holds nothing back")
+	disarm(pic, d, "only if the alarm is active and every member is below its new quota; earlier health checks ignore this alarm")
 }
 
 // disarm adds the step, and after it a check of the database that excuses nothing.
@@ -180,7 +182,7 @@ func disarm(pic *picture, d *draft, why string) {
 
 func disarmStep(pic *picture, why string) Step {
 	return Step{
-		ID: "disarm", Kind: KindHook, Summary: "disarm the alarm " + pic.Profile.Hooks.Space.WayOut.Alarm, Why: why,
+		ID: "disarm", Kind: KindHook, Summary: "Disarm alarm " + pic.Profile.Hooks.Space.WayOut.Alarm, Why: why,
 		Payload: Payload{Hook: HookDisarm},
 	}
 }

@@ -23,9 +23,9 @@ func Fleeting(in Input) []string {
 			since, deleted := deletedAt(o)
 			switch set := in.isPoolSet(seen.Cluster, o.Ref); {
 			case set && setEnds(seen.State, o), deleted && in.Now.Sub(since) < GoesWithin:
-				out = append(out, fmt.Sprintf("%s of %s is gone%s", o.Ref, seen.Cluster, finalizersText(o)))
+				out = append(out, fmt.Sprintf("%s in %s is fully deleted%s", o.Ref, seen.Cluster, finalizersText(o)))
 			case set && setStraddled(seen.State, o):
-				out = append(out, fmt.Sprintf("%s of %s is neither being made nor deleted", o.Ref, seen.Cluster))
+				out = append(out, fmt.Sprintf("the creation or deletion of %s in %s is complete", o.Ref, seen.Cluster))
 			}
 		}
 	}
@@ -40,16 +40,17 @@ func checkDeleted(pic *picture, d *draft, s *site) {
 		case set && setEnds(s.answer.State, o):
 			d.refuse(Refusal{
 				Code: codeNotYet, Cluster: s.name, Message: fmt.Sprintf("%s: %s is being deleted%s", s.name, o.Ref, finalizersText(o)),
-				Hint: "once it is gone, `quorate apply` makes it anew; if it stays, look at the garbage collector of " +
-					"kube-controller-manager, or at whoever has set another finalizer",
+				Hint: "after the deletion finishes, `quorate apply` recreates it; if the deletion is stuck, check the garbage collector " +
+					"in kube-controller-manager and the owners of any other finalizers",
 			})
 		case set && setStraddled(s.answer.State, o):
 			d.refuse(Refusal{
-				Code: codeNotYet, Cluster: s.name, Message: fmt.Sprintf("%s: %s was made or deleted while it was read", s.name, o.Ref),
-				Hint: "run the same command again",
+				Code: codeNotYet, Cluster: s.name, Message: fmt.Sprintf("%s: %s was created or deleted while quorate was reading the "+
+					"cluster", s.name, o.Ref),
+				Hint: "re-run the command",
 			})
 		case deleted:
-			d.note(fmt.Sprintf("%s: %s is being deleted%s: once it is gone, `quorate apply` creates it again", s.name, o.Ref,
+			d.note(fmt.Sprintf("%s: %s is being deleted%s; after the deletion finishes, `quorate apply` recreates it", s.name, o.Ref,
 				finalizersText(o)))
 		}
 	}
@@ -60,7 +61,7 @@ func MissingSet(state regions.ClusterState, name string) string {
 	if slices.Contains(state.Ending, name) {
 		return "is being deleted"
 	}
-	return "is gone"
+	return "is missing"
 }
 
 // missingSet begins a sentence about a StatefulSet that the site does not have.

@@ -42,7 +42,7 @@ func BuildDestroy(in Input, data bool) *Plan {
 func BeforeDestroy(in Input) []string {
 	p := BuildDestroy(in, true)
 	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 && len(p.Refusals) == 1 {
-		return []string{"the namespace of " + strings.Join(going, ", ") + " is gone"}
+		return []string{"the namespace in " + strings.Join(going, ", ") + " is fully deleted"}
 	}
 	return nil
 }
@@ -61,7 +61,8 @@ func (d *draft) makeRoomForLocks(pic *picture) {
 		}
 		d.add(Step{
 			ID: s.name + "/namespace", Kind: KindNamespace, Cluster: s.name, Region: s.region,
-			Summary: namespaceSummary(s, refs), Why: "it is gone, and the run's lock needs one", Payload: Payload{Objects: refs},
+			Summary: namespaceSummary(s, refs), Why: "the namespace is missing, and the deployment lock (a Lease) needs it",
+			Payload: Payload{Objects: refs},
 		})
 	}
 }
@@ -71,7 +72,7 @@ func (d *draft) makeRoomForLocks(pic *picture) {
 func refuseDestroy(pic *picture, d *draft, data bool) {
 	if away := pic.away(); len(away) > 0 {
 		d.refuse(Refusal{
-			Code: "silent-cluster", Cluster: away[0], Message: "the deployment cannot be taken out of all clusters: " + d.plan.whyAway(),
+			Code: "silent-cluster", Cluster: away[0], Message: "cannot delete the deployment from all clusters: " + d.plan.whyAway(),
 			Hint: awayHint(pic, d.plan),
 		})
 	}
@@ -82,9 +83,10 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 		if p.live != nil && p.live.TakesClaims && !data {
 			d.refuse(Refusal{
 				Code: "volumes-go", Cluster: p.site.name,
-				Message: fmt.Sprintf("%s: StatefulSet %s would take its volume claims along "+
+				Message: fmt.Sprintf("%s: deleting StatefulSet %s would also delete its PVCs "+
 					"(persistentVolumeClaimRetentionPolicy.whenDeleted)", p.site.name, p.name),
-				Hint: "set whenDeleted to Retain and apply that; or, to lose the data, add --delete-data " + d.plan.Deployment,
+				Hint: "set whenDeleted to Retain and apply the change; or, to delete the data too, add --delete-data " +
+					d.plan.Deployment,
 			})
 		}
 	}
@@ -94,11 +96,11 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 func awayHint(pic *picture, p *Plan) string {
 	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 {
 		c, _ := pic.Topology.ClusterByName(going[0])
-		return fmt.Sprintf("run the same command again, which waits for that; if the namespace stays, this shows what keeps it: "+
-			"kubectl --context %s describe namespace %s", ShellWord(c.Context), c.Namespace)
+		return fmt.Sprintf("re-run the command, which waits for the namespace deletion; if the deletion is stuck, see why: kubectl "+
+			"--context %s describe namespace %s", ShellWord(c.Context), c.Namespace)
 	}
-	return "wait until it can be reached; or, if it is gone for good, take it out of the topology, make survive what the others " +
-		"can keep, and run the same command again"
+	return "wait until the cluster is reachable; or, if it is permanently lost, remove it from the topology, lower spec.survive to a " +
+		"goal that the remaining clusters can meet, and re-run the command"
 }
 
 // stopAll ends the replicas of all clusters at once: most databases cannot serve with only one of them left, which would wait
@@ -109,19 +111,19 @@ func (d *draft) stopAll(pic *picture) {
 		if len(refs)+len(replicas) == 0 {
 			continue
 		}
-		summary := fmt.Sprintf("end %s of %s", replicaCount(len(replicas)), s.name)
+		summary := fmt.Sprintf("Terminate %s in %s", replicaCount(len(replicas)), s.name)
 		if len(replicas)+len(s.state.StatefulSets) == 0 {
-			summary = "wait until no StatefulSet is left in " + s.name
+			summary = "Wait for StatefulSet deletion in " + s.name
 		}
 		for _, name := range s.state.Ending {
-			d.note(fmt.Sprintf("%s: StatefulSet %s is being deleted already, and the run waits until it is gone; if it stays, look at its "+
-				"finalizers: kubectl --context %s -n %s get statefulset %s -o yaml", s.name, name, ShellWord(s.cluster.Context),
-				s.cluster.Namespace, name))
+			d.note(fmt.Sprintf("%s: StatefulSet %s is already being deleted, and the run waits for that; if the deletion is stuck, "+
+				"check its finalizers: kubectl --context %s -n %s get statefulset %s -o yaml", s.name, name,
+				ShellWord(s.cluster.Context), s.cluster.Namespace, name))
 		}
 		d.goes(s, refs)
 		d.last = append(d.last, d.add(Step{
 			ID: s.name + "/stop", Kind: KindStop, Cluster: s.name, Region: s.region, Summary: summary,
-			Why:     "their volumes stay as long as nothing below deletes them",
+			Why:     "PVCs are kept unless a later step deletes them",
 			Payload: Payload{Objects: refs, Targets: replicas},
 		}))
 	}
@@ -162,7 +164,7 @@ func (d *draft) removeAll(pic *picture) {
 		d.goes(s, refs)
 		removed = append(removed, d.add(Step{
 			ID: s.name + "/retire", Kind: KindRetire, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("delete %s from %s", count(len(refs), "object"), s.name), Payload: Payload{Objects: refs},
+			Summary: fmt.Sprintf("Delete %s from %s", count(len(refs), "object"), s.name), Payload: Payload{Objects: refs},
 		}, before...))
 	}
 	if len(removed) > 0 {
@@ -235,7 +237,8 @@ func (d *draft) eraseAll(pic *picture) {
 		d.goes(s, refs)
 		d.add(Step{
 			ID: s.name + "/erase", Kind: KindErase, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("delete the data of %s: %s", s.name, count(claims, "volume")), Why: "nothing brings it back but a backup",
+			Summary: fmt.Sprintf("Delete the data in %s (%s)", s.name, count(claims, "PVC")),
+			Why:     "the data can only be recovered from a backup",
 			Payload: Payload{Objects: refs, Discards: volumes},
 		}, before...)
 	}

@@ -32,12 +32,12 @@ func BuildDiscard(in Input, names []string) *Plan {
 		goesOn := slices.ContainsFunc(disks, pic.discarding)
 		for _, name := range unknown {
 			if goesOn { // a run that is killed as it ends has forgotten some of its disks, and not yet the others
-				d.note(regions.InLine(name) + " is not there, or not any more")
+				d.note("retained PVC " + regions.InLine(name) + " was not found; it may already be deleted")
 				continue
 			}
 			d.refuse(Refusal{
-				Code: "no-such-disk", Message: "no disk that was given up is called " + regions.InLine(name),
-				Hint: "`quorate volumes` lists them; if an earlier command has deleted it, nothing is left to do",
+				Code: "no-such-disk", Message: "no retained PVC is named " + regions.InLine(name),
+				Hint: "list retained PVCs with `quorate volumes`; if an earlier command deleted this PVC, there is nothing to do",
 			})
 		}
 		if len(d.plan.Refusals) == 0 && len(disks) > 0 {
@@ -75,13 +75,14 @@ func (d *draft) disksCalled(pic *picture, name string) (found []regions.KeptDisk
 	case len(found) == 0 && len(used) > 0:
 		d.refuse(Refusal{
 			Code: "disk-in-use", Cluster: used[0].Cluster,
-			Message: fmt.Sprintf("%s is the disk of %s", regions.InLine(name), joinIDs(used)),
-			Hint:    "a replica gives its disk up when it is removed (`quorate scale`), or gets another one (`quorate replace`)",
+			Message: fmt.Sprintf("PVC %s is in use by %s", regions.InLine(name), joinIDs(used)),
+			Hint: "only retained PVCs can be deleted; a PVC is retained when its replica is removed (`quorate scale`) or replaced " +
+				"(`quorate replace`)",
 		})
 	case slices.ContainsFunc(found, func(k regions.KeptDisk) bool { return k.Name() != found[0].Name() }):
 		d.refuse(Refusal{
-			Code: "ambiguous-disk", Message: "several clusters have a disk called " + regions.InLine(name),
-			Hint: "name its cluster too, such as " + regions.InLine(found[0].Name()),
+			Code: "ambiguous-disk", Message: "more than one cluster has a retained PVC named " + regions.InLine(name),
+			Hint: "include the cluster name, for example " + regions.InLine(found[0].Name()),
 		})
 	}
 	return found, len(found)+len(used) > 0
@@ -91,11 +92,11 @@ func (d *draft) disksCalled(pic *picture, name string) (found []regions.KeptDisk
 func (d *draft) refuseUnseenDisk(s *site, name string, placed bool) {
 	hint := d.plan.comeBack()
 	if !placed {
-		hint = "name its cluster too, as CLUSTER/" + regions.InLine(name) + "; or " + hint
+		hint = "include the cluster name (CLUSTER/" + regions.InLine(name) + "); or " + hint
 	}
 	d.refuse(Refusal{
 		Code: "silent-cluster", Cluster: s.name, Hint: hint,
-		Message: fmt.Sprintf("%s may be a disk of %s: %s", regions.InLine(name), s.name, d.plan.whyAway()),
+		Message: fmt.Sprintf("cannot check whether PVC %s is in cluster %s: %s", regions.InLine(name), s.name, d.plan.whyAway()),
 	})
 }
 
@@ -109,7 +110,7 @@ func (pic *picture) discarding(disk regions.KeptDisk) bool {
 
 // discard adds the step that deletes disks, lists their claims among the plan's changes, and returns the step's ID.
 func (d *draft) discard(pic *picture, id string, disks []regions.KeptDisk, needs ...string) string {
-	step := Step{ID: id, Kind: KindDiscard, Why: "each volume is reclaimed as it would have been with its replica's claim"}
+	step := Step{ID: id, Kind: KindDiscard, Why: "each PV is reclaimed according to its original reclaim policy"}
 	var places []*site
 	for _, s := range pic.sites {
 		for _, disk := range disks {
@@ -125,7 +126,7 @@ func (d *draft) discard(pic *picture, id string, disks []regions.KeptDisk, needs
 				},
 			})
 			if disk.Reclaim == regions.Retain {
-				d.note(fmt.Sprintf("%s: volume %s had the reclaim policy Retain before, too: it stays, with its disk at the provider",
+				d.note(fmt.Sprintf("%s: PV %s and its underlying disk are not deleted, because its original reclaim policy is Retain",
 					s.name, regions.InLine(disk.Volume)))
 			}
 		}
@@ -133,15 +134,15 @@ func (d *draft) discard(pic *picture, id string, disks []regions.KeptDisk, needs
 	if places = slices.Compact(places); len(places) == 1 {
 		step.Cluster, step.Region = places[0].name, places[0].region
 	}
-	step.Summary = "delete " + count(len(step.Payload.Discards), "former disk")
+	step.Summary = "Delete " + count(len(step.Payload.Discards), "retained PVC")
 	return d.add(step, needs...)
 }
 
 // whoseText says whose a disk was, since when it is not, and how large it is, as far as that is known.
 func whoseText(disk regions.KeptDisk) string {
-	text := "the former disk of " + regions.InLine(disk.Replica.String())
+	text := "previously used by " + regions.InLine(disk.Replica.String())
 	if !disk.Since.IsZero() {
-		text += ", given up " + instant(disk.Since)
+		text += ", retained since " + instant(disk.Since)
 	}
 	if disk.Size != "" {
 		text += ", " + regions.InLine(disk.Size)

@@ -19,9 +19,9 @@ func DiskGoes(state regions.ClusterState, id regions.ReplicaID) string {
 	case len(claims) == 0:
 		return ""
 	case claims[0].Terminating:
-		return fmt.Sprintf("%s: volume claim %s is being deleted, and the disk goes when the pod ends", id, claims[0].Name)
+		return fmt.Sprintf("%s: PVC %s is being deleted, so the replica loses its volume when the pod terminates", id, claims[0].Name)
 	}
-	return fmt.Sprintf("%s: the volume of claim %s is lost, and no pod starts with it again", id, claims[0].Name)
+	return fmt.Sprintf("%s: the PV bound to PVC %s is lost, so no new pod can start with this PVC", id, claims[0].Name)
 }
 
 // atRisk returns the replicas of a cluster that would lose their disks with their pods. The one to let go first comes last.
@@ -82,7 +82,7 @@ func (d *draft) mayRepair(due outdated) []stuckReplica {
 	return out
 }
 
-const waitsForDisk = "a replica is down whose disk would go with its pod, so that only a person's word can repair it"
+const waitsForDisk = "a replica with a terminating or lost PVC is down, and must be repaired explicitly first"
 
 // atRisk reports whether a replica of the pool would lose its disk with its pod.
 func (p *pool) atRisk() bool {
@@ -103,7 +103,7 @@ func keepDisks(pic *picture, d *draft) {
 		case len(ids) == 0 || pic.LoseDisk != (regions.ReplicaID{}) || d.plan.Destroys:
 		case taken[s.name] || away:
 			d.refuse(Refusal{
-				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + "; this plan would end some of these pods",
+				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + "; this plan would terminate some of these pods",
 				Hint: wayOn(pic, s, ids),
 			})
 		default:
@@ -153,11 +153,11 @@ func (s *site) goingText(ids []regions.ReplicaID) string {
 	}
 	var out []string
 	if len(going) > 0 {
-		out = append(out, "somebody deleted volume claims that running pods use, and each disk goes when its pod ends, whoever ends it: "+
+		out = append(out, "PVCs of running pods are being deleted, and each replica loses its volume as soon as its pod terminates: "+
 			strings.Join(going, ", "))
 	}
 	if len(lost) > 0 {
-		out = append(out, "the volumes of these claims are lost, and once their pods end no others start: "+strings.Join(lost, ", "))
+		out = append(out, "the PVs of these PVCs are lost, so the pods cannot be recreated once they terminate: "+strings.Join(lost, ", "))
 	}
 	return s.name + ": " + strings.Join(out, "; ")
 }
@@ -166,21 +166,21 @@ func (s *site) goingText(ids []regions.ReplicaID) string {
 func wayOn(pic *picture, s *site, ids []regions.ReplicaID) string {
 	var steps []string
 	if volumes := s.volumesToKeep(ids); len(volumes) > 0 {
-		steps = append(steps, "keep the volumes, whatever happens: `"+retainCommand(s, volumes)+"`")
+		steps = append(steps, "protect the PVs from deletion: `"+retainCommand(s, volumes)+"`")
 	}
 	next := ids[len(ids)-1] // updates go from the highest number down
 	if pic.Topology.DeclaresMembers() {
-		return strings.Join(append(steps, fmt.Sprintf("a member of %s does not join again with an empty disk: `quorate replace %s` "+
-			"makes it a new one, and needs %s in the topology first", pic.Profile.Name, next, dynamicLine)), "; then ")
+		return strings.Join(append(steps, fmt.Sprintf("set %s in the topology and run `quorate replace %s` (%s members cannot rejoin "+
+			"with an empty volume)", dynamicLine, next, pic.Profile.Name)), "; then ")
 	}
 	if pic.Topology.ListsMembers() {
-		return "replace one after the other, which keeps what is left of the disk: `quorate replace " + next.String() + "`"
+		return "replace the replicas one at a time, which retains any remaining PV: `quorate replace " + next.String() + "`"
 	}
 	if claim := lostClaim(s.state, next); claim != "" {
-		steps = append(steps, "give the lost claim up: `"+deleteClaimCommand(s, claim)+"`")
+		steps = append(steps, "delete the lost PVC: `"+deleteClaimCommand(s, claim)+"`")
 	}
-	steps = append(steps, "let one replica start again with an empty disk, and the next once the data of the first is whole again: "+
-		"`quorate apply --lose-disk "+next.String()+"`")
+	steps = append(steps, "restart one replica at a time with an empty volume, waiting for its data to be re-replicated before the "+
+		"next: `quorate apply --discard-volume "+next.String()+"`")
 	return strings.Join(steps, "; then ")
 }
 
@@ -247,8 +247,8 @@ func refuseDestroyedDisks(pic *picture, d *draft) {
 		})
 		if len(ids) > 0 {
 			d.refuse(Refusal{
-				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + "; the data is to stay",
-				Hint: wayOn(pic, s, ids) + "; or, to lose the data, add --delete-data " + d.plan.Deployment,
+				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + "; destroy would not preserve this data",
+				Hint: wayOn(pic, s, ids) + "; or, to delete the data too, add --delete-data " + d.plan.Deployment,
 			})
 		}
 	}

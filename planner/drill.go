@@ -69,8 +69,8 @@ func (r Drill) steps(pic *picture, d *draft) {
 		return
 	}
 	fault := Step{
-		ID: "fault", Kind: KindFault, Summary: "lose " + r.What, Disrupts: r.Replicas,
-		Why:     "a drill: it ends by itself if quorate dies",
+		ID: "fault", Kind: KindFault, Summary: "Take down " + r.What, Disrupts: r.Replicas,
+		Why:     "injected failure; it ends automatically if quorate exits",
 		Payload: Payload{Fault: r.Fault, Targets: r.Replicas},
 	}
 	if r.Fault.Cuts() {
@@ -82,7 +82,7 @@ func (r Drill) steps(pic *picture, d *draft) {
 	}
 	d.takeDown(d.exposed(fault))
 	d.link(Step{
-		ID: "heal", Kind: KindHeal, Summary: "bring " + r.What + " back",
+		ID: "heal", Kind: KindHeal, Summary: "Restore " + r.What,
 		Payload: Payload{Targets: r.Replicas, Condition: ConditionReady},
 	})
 	checkHealth(pic, d, "heal")
@@ -103,9 +103,10 @@ func (r Drill) failover(pic *picture, d *draft) {
 		last.Payload.Within = settledWithin.String()
 	}
 	d.link(Step{
-		ID: "away/soak", Kind: KindSoak, Summary: "all other replicas stay ready for " + r.Hold.String(), Exposure: d.exposureBetween(),
-		Why:     "if one falls, region " + r.Evacuates + " comes back at once",
-		Payload: Payload{Duration: r.Hold.String(), Condition: ConditionReady},
+		ID: "away/soak", Kind: KindSoak, Summary: "Check that all other replicas stay ready for " + r.Hold.String(),
+		Exposure: d.exposureBetween(),
+		Why:      "if another replica fails, region " + r.Evacuates + " is restored immediately",
+		Payload:  Payload{Duration: r.Hold.String(), Condition: ConditionReady},
 	})
 	failback(pic, d, r.Evacuates, r.Replicas, func(*pool) int { return 0 }, (*pool).replicas)
 	soak(d, "after", r.After)
@@ -119,7 +120,7 @@ func failback(pic *picture, d *draft, region string, replicas []regions.ReplicaI
 	for _, s := range pic.in(region) {
 		for _, p := range s.pools {
 			if from(p) < to(p) {
-				started = append(started, d.add(startTogether(p, from(p), to(p), "their disks were kept"), before...))
+				started = append(started, d.add(startTogether(p, from(p), to(p), "their PVCs were kept"), before...))
 			}
 		}
 	}
@@ -127,7 +128,7 @@ func failback(pic *picture, d *draft, region string, replicas []regions.ReplicaI
 		d.last = started
 	}
 	d.link(Step{
-		ID: "returned", Kind: KindWait, Summary: "wait until " + replicaCount(len(replicas)) + " of region " + region + " are back",
+		ID: "returned", Kind: KindWait, Summary: "Wait for " + replicaCount(len(replicas)) + " in region " + region + " to become ready",
 		Payload: Payload{Targets: replicas, Condition: ConditionReady},
 	})
 	d.recovered(replicas...)
@@ -153,7 +154,7 @@ func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan 
 // refuse makes sure that a drill stays a drill: it refuses to break a database that is not well already, or that is not
 // expected to survive.
 func (r Drill) refuse(pic *picture, d *draft) {
-	calm{begins: "a drill begins"}.refuse(pic, d)
+	calm{begins: "a drill"}.refuse(pic, d)
 	if r.Fault.Cuts() {
 		r.refuseCut(pic, d)
 	}
@@ -170,16 +171,16 @@ func (r Drill) refuse(pic *picture, d *draft) {
 
 // refuseOutage refuses to end replicas without which the database has no quorum, unless the operator has agreed to that.
 func refuseOutage(d *draft, what string, replicas []regions.ReplicaID, agreed bool) {
-	const hint = "to go on all the same, say that you expect it: --expect-unavailable"
+	const hint = "to proceed and accept an outage, pass --expect-unavailable"
 	exposure := d.members.Exposure(replicas...)
 	switch {
 	case agreed:
 	case d.members.Layout.Model == regions.ModelNone:
-		d.refuse(Refusal{Code: "drill-unknown", Message: "nobody knows whether the database survives without " + what, Hint: hint})
+		d.refuse(Refusal{Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + what, Hint: hint})
 	case !exposure.Available():
 		d.refuse(Refusal{
-			Code: "drill-outage", Message: fmt.Sprintf("the database would not survive without %s: the quorum would be lost (slack %d)%s",
-				what, exposure.Slack, d.weakestText()),
+			Code: "drill-outage", Message: fmt.Sprintf("the database would lose quorum without %s (quorum margin %d)%s", what,
+				exposure.Slack, d.weakestText()),
 			Hint: hint,
 		})
 	}

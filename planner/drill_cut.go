@@ -19,11 +19,11 @@ type Opening struct {
 func (r Drill) cutting() string {
 	switch r.Fault {
 	case FaultNames:
-		return "keep all name servers from " + r.What
+		return "Disconnect " + r.What + " from all DNS servers"
 	case FaultAPI:
-		return "keep the Kubernetes API from " + r.What
+		return "Disconnect " + r.What + " from the Kubernetes API"
 	default:
-		return "cut " + r.What + " off"
+		return "Isolate " + r.What + " from the other regions"
 	}
 }
 
@@ -49,9 +49,9 @@ func (r Drill) refuseCut(pic *picture, d *draft) {
 		FaultIsolate: hooks.Serves != nil, FaultNames: hooks.Gate != nil, FaultAPI: hooks.Connects != nil,
 	}; !seen[r.Fault] {
 		d.refuse(Refusal{
-			Code: "drill-unknown", Message: "nobody would see whether this drill has an effect: profile " + pic.Profile.Name +
-				" knows no question that tells",
-			Hint: "lose the region instead: region-loss",
+			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile " + pic.Profile.Name + " has no probe " +
+				"that detects the failure",
+			Hint: "use the region-loss drill instead",
 		})
 	}
 	r.refuseOpenings(d)
@@ -62,9 +62,9 @@ func refuseUnknownPods(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		if len(s.cluster.PodCIDRs) == 0 {
 			d.refuse(Refusal{
-				Code: "no-pod-ranges", Cluster: s.name, Message: s.name +
-					": the topology does not say which addresses its pods have, and a partition needs them",
-				Hint: "write podCIDRs for each cluster",
+				Code: "no-pod-ranges", Cluster: s.name, Message: s.name + ": a network partition drill needs the cluster's pod address " +
+					"ranges, but the topology does not set podCIDRs",
+				Hint: "set podCIDRs for each cluster in the topology",
 			})
 		}
 	}
@@ -101,9 +101,9 @@ func refuseOpening(d *draft, cluster string, policies []string) {
 	}
 	refusal := Refusal{
 		Code: "policy-lets-through", Cluster: cluster,
-		Message: cluster + ": the replicas would be let through all the same, since policies only add up: NetworkPolicy " +
-			strings.Join(policies, ", "),
-		Hint: "have it allow less while the drill lasts, or lose the region instead: region-loss",
+		Message: cluster + ": the drill cannot block traffic, because NetworkPolicies are additive and NetworkPolicy " +
+			strings.Join(policies, ", ") + " allows it",
+		Hint: "restrict that NetworkPolicy for the duration of the drill, or use the region-loss drill instead",
 	}
 	if !slices.Contains(d.plan.Refusals, refusal) {
 		d.refuse(refusal)

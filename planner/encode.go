@@ -35,11 +35,11 @@ func Decode(data []byte) (*Plan, error) {
 		return nil, fmt.Errorf("decode plan: %w", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("decode plan: there is more text after the plan")
+		return nil, errors.New("decode plan: unexpected data after the JSON document")
 	}
 	major, _, _ := strings.Cut(p.FormatVersion, ".")
 	if major != "1" {
-		return nil, fmt.Errorf("decode plan: this quorate reads format version 1.x, not %q", p.FormatVersion)
+		return nil, fmt.Errorf("decode plan: unsupported format version %q (this version of quorate reads 1.x)", p.FormatVersion)
 	}
 	if err := checkSteps(p.Steps); err != nil {
 		return nil, fmt.Errorf("decode plan of %s: %w", p.Deployment, err)
@@ -58,15 +58,15 @@ func checkSteps(steps []Step) error {
 		case seen[s.ID]:
 			return fmt.Errorf("step %s appears twice", s.ID)
 		case !slices.Contains(Kinds(), s.Kind):
-			return fmt.Errorf("step %s is of unknown kind %q", s.ID, s.Kind)
+			return fmt.Errorf("step %s has unknown kind %q", s.ID, s.Kind)
 		case s.Disruptive() && s.Exposure == nil:
-			return fmt.Errorf("step %s disrupts replicas and has no exposure", s.ID)
+			return fmt.Errorf("step %s disrupts replicas but has no exposure field", s.ID)
 		case s.Exposure != nil && !s.Disruptive() && s.Traits().Replicas != Looks && !s.Traits().Counts:
-			return fmt.Errorf("step %s of kind %s disrupts nothing and has an exposure", s.ID, s.Kind)
+			return fmt.Errorf("step %s of kind %s disrupts no replicas but has an exposure field", s.ID, s.Kind)
 		}
 		for _, need := range s.Needs {
 			if !seen[need] {
-				return fmt.Errorf("step %s needs %s, which does not come before it", s.ID, need)
+				return fmt.Errorf("step %s depends on %s, which is not an earlier step", s.ID, need)
 			}
 		}
 		if lacks := s.lacks(); lacks != "" {

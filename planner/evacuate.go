@@ -42,9 +42,9 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 func (e Evacuation) afterwards(in Input) *Plan {
 	in.Returns = slices.DeleteFunc(in.Returns, func(region string) bool { return region == e.Region })
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
-		d.note("region " + e.Region + " is evacuated already")
+		d.note("region " + e.Region + " is already evacuated")
 		if run := unverifiedRun(pic); run != "" {
-			d.note("run " + run + " ended before it had checked the database after its changes: this is done now")
+			d.note("run " + run + " stopped before its final health check; this plan performs that check")
 			d.link(e.leave(pic.home(e.Region)))
 			checkHealth(pic, d, "leave")
 		}
@@ -97,7 +97,7 @@ func (pic *picture) emptied(region string) bool {
 
 func (e Evacuation) refuse(pic *picture, d *draft) {
 	leaving := pic.started(e.Region)
-	calm{"an evacuation begins", e.Region}.refuse(pic, d)
+	calm{"an evacuation", e.Region}.refuse(pic, d)
 	if len(d.plan.Refusals) > 0 {
 		return
 	}
@@ -113,9 +113,9 @@ func refuseLostVolumes(pic *picture, d *draft, region string) {
 			if set.DropsClaims {
 				d.refuse(Refusal{
 					Code: "volumes-go", Cluster: s.name,
-					Message: fmt.Sprintf("%s: StatefulSet %s would delete its volume claims when it has fewer replicas "+
+					Message: fmt.Sprintf("%s: scaling down StatefulSet %s would delete its PVCs "+
 						"(persistentVolumeClaimRetentionPolicy.whenScaled)", s.name, set.Name),
-					Hint: "set whenScaled to Retain, and apply that first",
+					Hint: "set whenScaled to Retain and apply that change first",
 				})
 			}
 		}
@@ -131,8 +131,8 @@ func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
 	}
 	noteRoom(d, leaving)
 	record := Step{
-		ID: "evacuated", Kind: KindHook, Region: e.Region, Summary: "put on record that region " + e.Region + " is evacuated",
-		Why: "no command starts its replicas until `quorate region restore " + e.Region + "`", Payload: Payload{Hook: HookEvacuated},
+		ID: "evacuated", Kind: KindHook, Region: e.Region, Summary: "Mark region " + e.Region + " as evacuated",
+		Why: "its replicas stay stopped until you run `quorate region restore " + e.Region + "`", Payload: Payload{Hook: HookEvacuated},
 	}
 	if lasts > 0 {
 		record.Payload.Duration = lasts.String()
@@ -153,8 +153,8 @@ func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
 // leave ends replicas of the region. For those that have ended already it makes sure that no client is sent to them any more.
 func (e Evacuation) leave(replicas []regions.ReplicaID) Step {
 	return Step{
-		ID: "leave", Kind: KindLeave, Region: e.Region, Summary: fmt.Sprintf("end %s of region %s", replicaCount(len(replicas)), e.Region),
-		Why: "whoever leads hands over before; the disks stay", Payload: Payload{Targets: replicas},
+		ID: "leave", Kind: KindLeave, Region: e.Region, Summary: fmt.Sprintf("Stop %s in region %s", replicaCount(len(replicas)), e.Region),
+		Why: "leadership is transferred first; PVCs are kept", Payload: Payload{Targets: replicas},
 	}
 }
 
@@ -162,8 +162,8 @@ func (e Evacuation) leave(replicas []regions.ReplicaID) Step {
 func noteRoom(d *draft, leaving []regions.ReplicaID) {
 	layout := d.members.Layout
 	if left := len(layout.Members) - len(leaving); layout.Model == regions.ModelRanges && left < layout.Voters {
-		d.note(fmt.Sprintf("%s are left, and the database keeps %d copies of its data: some stay missing until the region is restored",
-			replicaCount(left), layout.Voters))
+		d.note(fmt.Sprintf("the database keeps %d copies of its data, but has only %s left: some data stays under-replicated until the "+
+			"region is restored", layout.Voters, replicaCount(left)))
 	}
 }
 
@@ -176,7 +176,7 @@ func readmit(pic *picture, d *draft) {
 		}
 		for _, s := range pic.in(region) {
 			if s.away() {
-				d.refuseAway([]string{s.name}, "", "nothing can be started in "+s.name)
+				d.refuseAway([]string{s.name}, "", "cannot start replicas in "+s.name)
 			}
 		}
 		d.link(readmission(region, pic.home(region)))
@@ -185,7 +185,7 @@ func readmit(pic *picture, d *draft) {
 
 func readmission(region string, targets []regions.ReplicaID) Step {
 	return Step{
-		ID: "restored/" + region, Kind: KindHook, Region: region, Summary: "put on record that region " + region + " is back",
-		Why: "from then on its replicas are started again", Payload: Payload{Hook: HookRestored, Targets: targets},
+		ID: "restored/" + region, Kind: KindHook, Region: region, Summary: "Mark region " + region + " as restored",
+		Why: "allows its replicas to start again", Payload: Payload{Hook: HookRestored, Targets: targets},
 	}
 }

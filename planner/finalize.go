@@ -18,16 +18,16 @@ func BuildFinalize(in Input) *Plan {
 		away := pic.away()
 		switch record := regions.RecordedUpgrade(pic.answers); {
 		case len(away) > 0:
-			d.refuseAway(away, "", "nobody can see whether the upgrade has reached all replicas of "+enumerate(away))
+			d.refuseAway(away, "", "cannot verify that all replicas in "+enumerate(away)+" are upgraded")
 		case record == nil && !pic.lagsBehind(plannedVersion(pic)):
 			d.note("there is no upgrade to finalize")
 		case len(outdatedReplicas(pic).update) > 0:
 			d.refuse(Refusal{
-				Code: "update-pending", Message: "the upgrade has not reached all replicas yet",
+				Code: "update-pending", Message: "not all replicas are upgraded yet",
 				Hint: "finish the update first: quorate apply",
 			})
 		default:
-			step := finalizeStep(pic, "finalize", "you asked for it")
+			step := finalizeStep(pic, "finalize", "finalization was requested")
 			step.Payload.Asked = true
 			d.link(step)
 		}
@@ -87,25 +87,25 @@ func keepVersion(pic *picture, d *draft) {
 		d.note("before this upgrade: " + obstacle)
 	}
 	if record := regions.RecordedUpgrade(pic.answers); record != nil && from != "" && semver.Compare("v"+record.From, "v"+from) < 0 {
-		step := finalizeStep(pic, "finalize-former", "the next upgrade needs it")
+		step := finalizeStep(pic, "finalize-former", "required before the next upgrade")
 		step.Payload.Version = from
 		if away := pic.away(); len(away) > 0 {
-			d.refuseAway(away, step.ID, "the upgrade from "+record.From+
-				" must become final before the next one, and nobody can see whether it has reached "+enumerate(away))
+			d.refuseAway(away, step.ID, "the upgrade from "+record.From+" must be finalized before the next upgrade, but quorate cannot "+
+				"verify that the replicas in "+enumerate(away)+" are upgraded")
 		}
 		d.link(step)
 	} else if record == nil && pic.lagsBehind(from) {
 		d.refuse(Refusal{
 			Code: "not-finalized",
-			Message: fmt.Sprintf("the data still has version %s, since nobody has finalized the upgrade to %s; a newer release than that "+
-				"does not read it", pic.DataVersion, from),
-			Hint: "finalize that first: quorate finalize",
+			Message: fmt.Sprintf("the upgrade to %s was never finalized, so the data is still at version %s, which later releases "+
+				"cannot read", from, pic.DataVersion),
+			Hint: "finalize that upgrade first: quorate finalize",
 		})
 	}
 	changeSettings(pic, d)
 	d.link(Step{
-		ID: "hold", Kind: KindHook, Summary: "keep the data at its version",
-		Why: "until it is released, the former version can be put back", Payload: Payload{Hook: HookHold},
+		ID: "hold", Kind: KindHook, Summary: "Disable automatic upgrade finalization",
+		Why: "keeps a rollback possible until the upgrade is finalized", Payload: Payload{Hook: HookHold},
 	})
 }
 
@@ -119,28 +119,27 @@ func finalize(pic *picture, d *draft) {
 	case len(d.plan.Held) > 0: // finalizing comes after the steps that were put off
 	case putOffWhileSilent(pic, d, finalizeStep(pic, "finalize", "")):
 	case !keeps && record.From == plannedVersion(pic):
-		step := finalizeStep(pic, "finalize", "the former version is back, so the data need not be kept at its version any more")
-		step.Payload.Back = true
+		step := finalizeStep(pic, "finalize", "the upgrade was rolled back, so finalization no longer needs to be blocked")
+		step.Summary, step.Payload.Back = "Re-enable automatic upgrade finalization", true
 		d.link(step)
 	case pic.Topology.Spec.Rollout.FinalizeAfterDuration() == 0:
-		d.link(finalizeStep(pic, "finalize", "every replica runs the new version; afterwards the former one cannot be put back"))
+		d.link(finalizeStep(pic, "finalize", "all replicas run the new version; a rollback is impossible afterwards"))
 	case keeps || updates || until.IsZero():
 		d.link(Step{
-			ID: "updated", Kind: KindHook, Summary: "record that the former version can be put back for " +
-				pic.Topology.Spec.Rollout.FinalizeAfter,
+			ID: "updated", Kind: KindHook, Summary: "Start the rollback window of " + pic.Topology.Spec.Rollout.FinalizeAfter,
 			Why: "rollout.finalizeAfter", Payload: Payload{Hook: HookUpdated},
 		})
 	case !pic.Now.IsZero() && !pic.Now.Before(until):
-		d.link(finalizeStep(pic, "finalize", "rollout.finalizeAfter is over; afterwards the former version cannot be put back"))
+		d.link(finalizeStep(pic, "finalize", "rollout.finalizeAfter has elapsed; a rollback is impossible afterwards"))
 	default:
-		d.note(fmt.Sprintf("version %s can still be put back, until the first apply after %s, or until quorate finalize", record.From,
-			until.UTC().Format(time.RFC3339)))
+		d.note(fmt.Sprintf("you can roll back to version %s until the first apply after %s, or until you run `quorate finalize`",
+			record.From, until.UTC().Format(time.RFC3339)))
 	}
 }
 
 func finalizeStep(pic *picture, id, why string) Step {
 	return Step{
-		ID: id, Kind: KindHook, Summary: "finalize the version of the data", Why: why,
+		ID: id, Kind: KindHook, Summary: "Finalize the upgrade", Why: why,
 		Payload: Payload{Hook: HookFinalize, Version: plannedVersion(pic)},
 	}
 }

@@ -66,15 +66,15 @@ func grow(pic *picture, d *draft) {
 		id, why := v.Replica, ""
 		switch {
 		case v.Asked():
-			why = "its claim asks for that already"
+			why = "the PVC already requests this size"
 		case i == 0 && !pic.RestartToGrow:
-			why = "the first one shows whether the driver enlarges volumes that are mounted"
+			why = "the first PVC tests whether the CSI driver supports online expansion"
 		case i > 0 && pic.RestartToGrow:
-			why = "deferred until the replica restarts if the driver expands only detached volumes"
+			why = "deferred until the replica restarts if the CSI driver expands only detached volumes"
 		}
 		d.link(Step{
 			ID: id.Cluster + "/grow/" + v.Claim.Name, Kind: KindGrow, Cluster: id.Cluster, Region: pic.Topology.RegionOf(id.Cluster),
-			Summary: fmt.Sprintf("enlarge %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), Why: why,
+			Summary: fmt.Sprintf("Expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), Why: why,
 			Payload: Payload{Targets: []regions.ReplicaID{id}, Claim: v.Claim.Name, Size: v.Want.Size, Remounts: pic.RestartToGrow},
 		})
 	}
@@ -116,8 +116,8 @@ func remount(pic *picture, d *draft) {
 		}
 	}
 	if done > 0 {
-		d.note("where a driver enlarges no volume that is attached, the replica's StatefulSet is deleted around its pods while that " +
-			"replica is away, and made anew")
+		d.note("if the CSI driver cannot expand attached volumes, each replica's StatefulSet is deleted and recreated while that " +
+			"replica is stopped; its other pods keep running")
 	}
 }
 
@@ -127,7 +127,7 @@ func remountID(id regions.ReplicaID) string { return id.Cluster + "/remount/" + 
 func remountOne(pic *picture, d *draft, id regions.ReplicaID, until Condition) bool {
 	step := d.exposed(Step{
 		ID: remountID(id), Kind: KindRemount, Cluster: id.Cluster, Region: pic.Topology.RegionOf(id.Cluster),
-		Summary: "restart " + id.String() + ", so that its file system grows", Why: "unless it has grown by then",
+		Summary: "Restart " + id.String() + " to expand its file system", Why: "skipped if the file system is already expanded",
 		Disrupts: []regions.ReplicaID{id}, Payload: Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: until},
 	})
 	if d.putOffForDisk(poolNamed(pic, id), step) || !checkGitOps(pic, d, poolNamed(pic, id), step) || !d.keepsPromise(step) {

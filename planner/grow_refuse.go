@@ -9,7 +9,7 @@ import (
 )
 
 // newDisksWay is what people can do where volumes cannot grow.
-const newDisksWay = "move to new disks: `quorate apply --new-disks`, then `quorate replace --all`"
+const newDisksWay = "migrate to new volumes: `quorate apply --new-volumes-only`, then `quorate replace --all`"
 
 // checkVolumes refuses a plan that could not give every replica the volumes of the topology. Where the StatefulSets have its templates
 // already, the same is only noted: whoever moves to new disks must be able to apply other changes meanwhile.
@@ -37,12 +37,12 @@ func otherDisks(pic *picture, s *site) []Refusal {
 	refusal := Refusal{Code: "other-disks", Cluster: s.name}
 	switch class, large := s.volumes(regions.OtherClass), s.volumes(regions.TooLarge); {
 	case len(class) > 0:
-		refusal.Message = fmt.Sprintf("%s: the topology names class %s, and %s in class %s: a volume stays in its class", s.name,
-			class[0].Want.Class, claimsAre(class), regions.InLine(class[0].Claim.Class))
-		refusal.Hint = "put the former class back, or " + newDisksWay
+		refusal.Message = fmt.Sprintf("%s: the topology sets StorageClass %s, but %s in StorageClass %s: the class of an existing "+
+			"volume cannot change", s.name, class[0].Want.Class, claimsAre(class), regions.InLine(class[0].Claim.Class))
+		refusal.Hint = "restore the previous StorageClass, or " + newDisksWay
 	case len(large) > 0:
-		refusal.Message = fmt.Sprintf("%s: the topology says %s, and %s larger, up to %s: no volume shrinks", s.name, large[0].Want.Size,
-			claimsAre(large), largest(large))
+		refusal.Message = fmt.Sprintf("%s: the topology sets the volume size to %s, but %s larger (up to %s): volumes cannot shrink",
+			s.name, large[0].Want.Size, claimsAre(large), largest(large))
 		refusal.Hint = sizeLine(pic, largest(large), []string{s.name}) + ", or " + newDisksWay
 	default:
 		return nil
@@ -65,23 +65,29 @@ func growthRefusals(pic *picture, s *site) []Refusal {
 	})
 	switch short := exceededQuota(offer.Quotas, expansionDemand(small, s.newVolumes())); {
 	case offer.Problem != "":
-		return cannot("it could not be asked whether its volumes may grow: "+regions.InLine(offer.Problem), "run the same command again")
+		return cannot("cannot check whether the PVCs can be expanded: "+regions.InLine(offer.Problem), "re-run the command")
 	case short != "":
-		return cannot(short, "raise that quota, or write a smaller size")
+		return cannot(short, "raise the ResourceQuota, or set a smaller size")
 	case len(refused) > 0:
-		return cannot(fmt.Sprintf("%s not allowed to grow to %s: %s", claimsAre(refused), refused[0].Want.Size,
+		return cannot(fmt.Sprintf("%s not allowed to expand to %s: %s", claimsAre(refused), refused[0].Want.Size,
 			regions.InLine(offer.Refused[refused[0].Claim.Name])), rejectedResizeHint(refused[0], offer.Refused[refused[0].Claim.Name]))
 	case infeasible >= 0:
 		v := small[infeasible]
-		return cannot(fmt.Sprintf("the driver cannot enlarge %s to %s: %s", regions.InLine(v.Claim.Name), v.Want.Size,
-			regions.InLine(v.Claim.Resize.Answer)), InfeasibleSizeHint)
+		return cannot(fmt.Sprintf("the CSI driver cannot expand PVC %s to %s: %s", regions.InLine(v.Claim.Name), v.Want.Size,
+			regions.InLine(v.Claim.Resize.Answer)), InfeasibleSizeAdvice())
 	}
 	return inUse(pic, s, small)
 }
 
-// InfeasibleSizeHint is the next step after a CSI driver has rejected a size as infeasible.
+// InfeasibleSizeHint is the earlier wording of InfeasibleSizeAdvice, kept for API compatibility.
 const InfeasibleSizeHint = "set a size in the topology that the driver supports and run `quorate apply`; or fix the cause, wait up to " +
-	"five minutes for the resizer to retry, and re-run; or " + newDisksWay
+	"five minutes for the resizer to retry, and re-run; or move to new disks: `quorate apply --new-disks`, then `quorate replace --all`"
+
+// InfeasibleSizeAdvice returns the next step after a CSI driver has rejected a size as infeasible.
+func InfeasibleSizeAdvice() string {
+	return "set a size in the topology that the driver supports and run `quorate apply`; or fix the cause, wait up to five minutes for " +
+		"the resizer to retry, and re-run; or " + newDisksWay
+}
 
 // rejectedResizeHint returns the next step after the API server has rejected the dry run of a PVC patch.
 func rejectedResizeHint(v regions.Volume, answer string) string {
@@ -90,8 +96,8 @@ func rejectedResizeHint(v regions.Volume, answer string) string {
 		return fmt.Sprintf("lowering a PVC's request needs Kubernetes 1.32 or later: set the size back to %s and fix the driver's error, "+
 			"or to %s to stop expanding; or %s", regions.InLine(v.Claim.Size), regions.InLine(v.Claim.Capacity), newDisksWay)
 	case strings.Contains(answer, "must support resize"): // the admission plugin PersistentVolumeClaimResize
-		return "if the driver can enlarge volumes, set allowVolumeExpansion in StorageClass " + regions.InLine(v.Claim.Class) + "; or " +
-			newDisksWay
+		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + regions.InLine(v.Claim.Class) +
+			"; or " + newDisksWay
 	}
 	return "change the LimitRange, ResourceQuota or admission policy that rejects the request, or set a size that it allows"
 }
@@ -102,15 +108,21 @@ func inUse(pic *picture, s *site, small []regions.Volume) []Refusal {
 	if at < 0 || pic.RestartToGrow {
 		return nil
 	}
-	return []Refusal{{Code: "volume-in-use", Cluster: s.name, Message: NotWhileMounted(small[at]), Hint: RestartToGrowHint}}
+	return []Refusal{{Code: "volume-in-use", Cluster: s.name, Message: NotWhileMounted(small[at]), Hint: RestartToExpandAdvice()}}
 }
 
-// RestartToGrowHint says how to go on where volumes do not grow while they are mounted.
+// RestartToGrowHint is the earlier wording of RestartToExpandAdvice, kept for API compatibility.
 const RestartToGrowHint = "to go on with one restart at a time: quorate apply --restart-to-grow"
+
+// RestartToExpandAdvice returns the next step if volumes cannot be expanded while they are mounted.
+func RestartToExpandAdvice() string {
+	return "to expand the volumes by restarting one replica at a time: quorate apply --restart-to-expand"
+}
 
 // NotWhileMounted says that a volume does not grow while it is mounted.
 func NotWhileMounted(v regions.Volume) string {
-	text := fmt.Sprintf("%s does not grow while it is mounted: it still has %s of %s", v, v.Claim.Capacity, v.Claim.Size)
+	text := fmt.Sprintf("PVC %s cannot be expanded while it is mounted: its capacity is still %s (requested: %s)", v, v.Claim.Capacity,
+		v.Claim.Size)
 	if answer := v.Claim.Resize.Answer; answer != "" {
 		text += " (" + regions.InLine(answer) + ")"
 	}
@@ -136,7 +148,7 @@ func refuseUnknownClass(pic *picture, d *draft, s *site) {
 		if classes != nil && !slices.Contains(classes, v.Want.Class) {
 			d.refuse(Refusal{
 				Code: "no-such-class", Cluster: s.name, Message: fmt.Sprintf("%s has no StorageClass %s", s.name, v.Want.Class),
-				Hint: "name one of those that it has: " + regions.InLine(strings.Join(classes, ", ")),
+				Hint: "use one of the cluster's StorageClasses: " + regions.InLine(strings.Join(classes, ", ")),
 			})
 			return
 		}
@@ -147,9 +159,9 @@ func refuseUnknownClass(pic *picture, d *draft, s *site) {
 func claimsAre(volumes []regions.Volume) string {
 	first := regions.InLine(volumes[0].Claim.Name)
 	if len(volumes) == 1 {
-		return first + " is"
+		return "PVC " + first + " is"
 	}
-	return fmt.Sprintf("%s and %d more are", first, len(volumes)-1)
+	return fmt.Sprintf("PVC %s and %d more are", first, len(volumes)-1)
 }
 
 // largest returns the most that any of these claims asks for.

@@ -37,10 +37,10 @@ func blocker(state regions.ClusterState, id regions.ReplicaID, want Condition, t
 		return fmt.Sprintf("%s: %s", id, reason)
 	}
 	if claim := unboundClaim(state, id); claim != "" {
-		return fmt.Sprintf("%s: volume claim %s is not bound", id, claim)
+		return fmt.Sprintf("%s: PVC %s is not bound", id, claim)
 	}
 	if want == ConditionReady && set.MinReadySeconds > 0 && set.AvailableReplicas < countUp(state, id.Pool) {
-		return fmt.Sprintf("%s: ready, but must stay so for %d s before it counts", id, set.MinReadySeconds)
+		return fmt.Sprintf("%s: pod is ready, but not yet available (minReadySeconds: %d)", id, set.MinReadySeconds)
 	}
 	return ""
 }
@@ -51,7 +51,7 @@ func absence(state regions.ClusterState, id regions.ReplicaID) string {
 	case slices.Contains(state.Ending, id.Pool):
 		return "is being deleted"
 	case pod != nil && pod.Loose != nil && pod.Loose.Owner == "":
-		return "is gone, and its pod runs on without it: `quorate apply` makes it anew around its pods"
+		return "is missing, and the pod is orphaned: run `quorate apply` to recreate the StatefulSet without restarting its pods"
 	}
 	return "does not exist"
 }
@@ -84,17 +84,17 @@ func podBlocker(pod regions.PodState, want Condition, told func(string) string) 
 	case pod.Terminating:
 		return "the old pod is terminating"
 	case pod.Loose != nil && pod.Loose.Owner != "":
-		return "pod belongs to " + told(pod.Loose.Owner)
+		return "pod is owned by " + told(pod.Loose.Owner)
 	case pod.Loose != nil && len(pod.Loose.Lacks) > 0:
-		return "pod lost " + strings.Join(pod.Loose.Lacks, ", ") + ", by which its StatefulSet and its Service know it"
+		return "pod is missing label " + strings.Join(pod.Loose.Lacks, ", ") + ", which its StatefulSet and Service select on"
 	case pod.Waiting != "":
 		return waitsFor(pod, told)
 	case pod.Phase != "Running":
 		return "pod is " + told(pod.Phase)
 	case len(pod.IPs) == 0:
-		return "pod has no address yet"
+		return "pod has no IP address yet"
 	case want == ConditionReady && !pod.Ready:
-		return "pod is running, not ready"
+		return "pod is running but not ready"
 	}
 	return ""
 }

@@ -28,14 +28,14 @@ func holdPool(pic *picture, d *draft, p *pool) {
 	if !d.lowered[p] && owned && p.live.Partition >= replicas {
 		return
 	}
-	why := "so that pods do not restart when someone changes the template"
+	why := "prevents pod template changes from restarting pods automatically"
 	if !owned {
-		why = "quorate takes over replicas and partition" + ownersText(p.live.ReplicasManagers)
+		why = "quorate takes ownership of the replicas and partition fields" + ownersText(p.live.ReplicasManagers)
 	}
 	d.held[p] = true
 	d.link(Step{
 		ID: p.site.name + "/rest/" + p.name, Kind: KindPartition, Cluster: p.site.name, Region: p.site.region,
-		Summary: fmt.Sprintf("hold %s/%s at partition %d", p.site.name, p.name, replicas), Why: why,
+		Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s at %d", p.site.name, p.name, replicas), Why: why,
 		Payload: Payload{Pool: p.name, Partition: &replicas, Condition: ConditionSettled, TakeBack: p.released()},
 	})
 }

@@ -39,16 +39,16 @@ func recordDatabase(pic *picture, d *draft) {
 		return // no replica at all
 	}
 	if pic.Profile.Hooks.Init == nil {
-		recordID(pic, d, "a database runs, but no cluster has its ID on record")
+		recordID(pic, d, "the database is running, but no cluster has recorded its ID")
 		return
 	}
 	slot := pic.slots[0]
 	d.link(Step{
 		ID: "init/ready", Kind: KindWait, Cluster: slot.Cluster, Region: pic.Topology.RegionOf(slot.Cluster),
-		Summary: "wait until " + slot.String() + " serves", Why: "only a replica that is ready surely belongs to this database",
+		Summary: "Wait for " + slot.String() + " to become ready", Why: "only a ready replica is certain to belong to this database",
 		Payload: Payload{Condition: ConditionReady, Targets: pic.slots[:1]},
 	})
-	initialise(pic, d, "record the database's own ID", "a database serves and no cluster has its ID on record")
+	initialise(pic, d, "Record the database ID", "the database is running, but no cluster has recorded its ID")
 }
 
 // recordID records the ID of a database that no command initialised. Its replicas tell the ID, and all must tell the same.
@@ -57,7 +57,7 @@ func recordID(pic *picture, d *draft, why string) {
 		return
 	}
 	d.link(Step{
-		ID: "record", Kind: KindHook, Summary: "record the database's own ID", Why: why,
+		ID: "record", Kind: KindHook, Summary: "Record the database ID", Why: why,
 		Payload: Payload{Hook: HookClusterID},
 	})
 }

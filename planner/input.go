@@ -119,7 +119,7 @@ type Observation struct {
 }
 
 // notAsked is the reason given for a cluster without any observation.
-const notAsked = "it was not asked"
+const notAsked = "the cluster was not contacted"
 
 // seen returns a cluster's observation. A cluster without one counts as unreachable, but an offline plan takes every cluster to be empty.
 func (in Input) seen(cluster string) Observation {

@@ -15,7 +15,7 @@ import (
 // silent region on, and nothing is initialised.
 func install(pic *picture, d *draft) {
 	if pic.incomplete() {
-		d.note("the database is not initialised by this plan: a cluster that does not answer may already have one")
+		d.note("this plan does not initialise the database, because an unreachable cluster may already have one")
 	} else {
 		for _, p := range pic.pools() {
 			correctTemplate(pic, d, p)
@@ -50,8 +50,8 @@ func correctTemplate(pic *picture, d *draft, p *pool) {
 	d.lowered[p] = true
 	release := Step{
 		ID: s.name + "/release/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
-		Summary: "let the pods of " + s.name + " take the new template",
-		Why:     "nothing is initialised yet, so no promise can be broken", Disrupts: ready,
+		Summary: "Release the partition in " + s.name + " for the new pod template",
+		Why:     "the database is not initialised yet, so the survival goal does not apply", Disrupts: ready,
 		Payload: Payload{Pool: p.name, Partition: new(int)},
 	}
 	if release.Disruptive() {
@@ -61,8 +61,8 @@ func correctTemplate(pic *picture, d *draft, p *pool) {
 	}
 	d.disrupt(Step{
 		ID: s.name + "/replace/" + p.name, Kind: KindReplace, Cluster: s.name, Region: s.region,
-		Summary: fmt.Sprintf("replace %s of %s", replicaCount(len(outdated)), s.name),
-		Why:     "they still have an earlier template", Disrupts: outdated,
+		Summary: fmt.Sprintf("Recreate the pods of %s in %s", replicaCount(len(outdated)), s.name),
+		Why:     "they still run an earlier pod template", Disrupts: outdated,
 		Payload: Payload{Pool: p.name, Targets: outdated, Condition: ConditionRunning},
 	})
 }
@@ -100,13 +100,13 @@ func startCluster(d *draft, s *site, before []string) string {
 	targets := s.wanted()
 	running := d.add(Step{
 		ID: s.name + "/running", Kind: KindWait, Cluster: s.name, Region: s.region,
-		Summary: "wait until the replicas of " + s.name + " run",
+		Summary: "Wait for the pods in " + s.name + " to be running",
 		Payload: Payload{Condition: ConditionRunning, Targets: targets},
 	}, before...)
 	return d.add(Step{
 		ID: s.name + "/names", Kind: KindVerifyDNS, Cluster: s.name, Region: s.region,
-		Summary: "the name server answers the names of " + s.name,
-		Why:     "replicas find each other only by their names",
+		Summary: "Wait for DNS records of " + s.name,
+		Why:     "replicas discover each other through DNS",
 		Payload: Payload{Targets: targets},
 	}, running)
 }
@@ -125,7 +125,7 @@ func startPool(d *draft, p *pool) Step {
 	}
 	return Step{
 		ID: p.site.name + "/scale/" + p.name, Kind: KindScale, Cluster: p.site.name, Region: p.site.region,
-		Summary: fmt.Sprintf("start %s in %s", what, p.site.name), Why: "first installation",
+		Summary: fmt.Sprintf("Start %s in %s", what, p.site.name), Why: "first installation",
 		Payload: payload,
 	}
 }
@@ -135,10 +135,11 @@ func completeInstallation(pic *picture, d *draft) {
 	why := ""
 	if pic.Profile.Hooks.Init != nil {
 		why = "replicas become ready only after the database is initialised"
-		initialise(pic, d, "initialise the database, once,", "no cluster has a record of a database, and all replicas run and have names")
+		initialise(pic, d, "Initialise the database", "runs once, when all pods are running and have DNS records; no cluster has "+
+			"recorded a database")
 	}
 	d.link(Step{
-		ID: "ready", Kind: KindWait, Summary: "wait until every replica is ready", Why: why,
+		ID: "ready", Kind: KindWait, Summary: "Wait for all replicas to become ready", Why: why,
 		Payload: Payload{Condition: ConditionReady, Targets: pic.wanted()},
 	})
 	closeFounding(pic, d)
@@ -146,7 +147,7 @@ func completeInstallation(pic *picture, d *draft) {
 	installVoters(pic, d)
 	checkHealth(pic, d, "")
 	if pic.Profile.Hooks.Init == nil && !hasDatabaseID(pic) {
-		recordID(pic, d, "no cluster has a record of a database, and it is healthy now")
+		recordID(pic, d, "the new database is healthy, and no cluster has recorded its ID")
 	}
 }
 
@@ -158,7 +159,7 @@ func initialise(pic *picture, d *draft, what, why string) {
 	slot := pic.slots[0]
 	d.link(Step{
 		ID: "init", Kind: KindInit, Cluster: slot.Cluster, Region: pic.Topology.RegionOf(slot.Cluster),
-		Summary: what + " in " + slot.String(), Why: why,
+		Summary: what + " via " + slot.String(), Why: why,
 		Payload: Payload{Targets: pic.slots[:1]},
 	})
 }

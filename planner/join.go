@@ -10,7 +10,7 @@ import (
 // joinAll adds replicas to a database that has to be told of each new member.
 func joinAll(pic *picture, d *draft) {
 	for r := range toAdd(pic, d, true) {
-		step := joinStep(r, fmt.Sprintf("replicas %d → %d; it follows without a vote until it has caught up", r.ordinal, r.ordinal+1))
+		step := joinStep(r, fmt.Sprintf("replicas %d → %d; joins as a non-voting learner until it has caught up", r.ordinal, r.ordinal+1))
 		if !putOffWhileSilent(pic, d, step) {
 			join(pic, d, step)
 			checkHealth(pic, d, step.ID)
@@ -29,7 +29,7 @@ func finishJoins(pic *picture, d *draft) int {
 		closeFounding(pic, d)
 	}
 	for _, r := range joining {
-		join(pic, d, joinStep(r, "it is not a full member yet"))
+		join(pic, d, joinStep(r, "the replica is not a voting member yet"))
 	}
 	return len(joining)
 }
@@ -43,7 +43,7 @@ func joinStep(r replica, why string) Step {
 	id, replicas := r.id(), r.ordinal+1
 	return Step{
 		ID: id.Cluster + "/join/" + id.Pod(), Kind: KindJoin, Cluster: id.Cluster, Region: r.pool.site.region,
-		Summary: "add " + id.String(), Why: why,
+		Summary: "Add " + id.String(), Why: why,
 		Payload: Payload{Pool: id.Pool, Replicas: &replicas, Condition: ConditionReady, Targets: []regions.ReplicaID{id}},
 	}
 }
@@ -56,14 +56,15 @@ func refuseLeftClaims(pic *picture, d *draft, s *site) {
 		}
 		claim := regions.InLine(kept.Claim)
 		if !slices.Contains(s.wanted(), kept.Replica) {
-			d.note(fmt.Sprintf("%s: claim %s was given up and has its name still: whoever scales up by hand starts it", s.name, claim))
+			d.note(fmt.Sprintf("%s: PVC %s of a removed replica still has its original name, so scaling up manually would reuse it",
+				s.name, claim))
 			continue
 		}
 		d.refuse(Refusal{
 			Code: "claim-left", Cluster: s.name,
-			Message: fmt.Sprintf("%s would start with claim %s, whose member has left %s for good", kept.Replica, claim,
-				pic.Topology.Metadata.Name),
-			Hint: "delete that disk first: quorate volumes delete " + ShellWord(s.name+"/"+claim),
+			Message: fmt.Sprintf("%s would reuse PVC %s, which holds the data of a member that was permanently removed from %s",
+				kept.Replica, claim, pic.Topology.Metadata.Name),
+			Hint: "delete that PVC first: quorate volumes delete " + ShellWord(s.name+"/"+claim),
 		})
 	}
 }

@@ -67,7 +67,7 @@ const (
 	HookRestarted = "restarted"
 )
 
-const comesBackNew = "a member that has left comes back only as a new one, with an empty disk"
+const comesBackNew = "a decommissioned member can rejoin only as a new member with an empty volume"
 
 // kinds has one row for each kind of step. If a kind has several, the first that fits the payload applies.
 var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
@@ -94,7 +94,7 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindPartition, needs: []need{needsPool, needsPartition}, Renews: true},
 	{
 		Kind: KindReplace, only: func(p Payload) bool { return p.LoseDisk }, needs: []need{needsPool, needsTargets}, Replicas: Restarts,
-		Destroys: true, Final: "the data on its old volume is discarded", News: regions.ChangeRepaired,
+		Destroys: true, Final: "the data on the old volume is discarded", News: regions.ChangeRepaired,
 	},
 	{Kind: KindReplace, needs: []need{needsPool, needsTargets}, Replicas: Restarts, News: regions.ChangeRepaired},
 	{Kind: KindRestart, needs: []need{needsTarget}, Replicas: Restarts, AsTheyWere: true, Named: true},
@@ -103,13 +103,13 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindSoak, needs: []need{needsDuration}, Replicas: Looks, Serves: true, Soaks: true, Beside: "soak"},
 	{
 		Kind: KindScale, only: Payload.grows, needs: []need{needsPool, needsReplicas}, Replicas: Adds,
-		Undo: undoUpdate, Open: "copying data",
+		Undo: undoUpdate, Open: "data replication",
 	},
 	{Kind: KindScale, needs: []need{needsPool, needsReplicas}, Replicas: Adds},
 	{Kind: KindRetire, needs: []need{needsObjects}, DeletesObjects: true, Undo: undoChange},
 	{Kind: KindHook, Hook: HookClusterID},
-	{Kind: KindHook, Hook: HookReplication, Open: "copying data", settings: voterSetting},
-	{Kind: KindHook, Hook: HookPlacement, Open: "copying data"},
+	{Kind: KindHook, Hook: HookReplication, Open: "data replication", settings: voterSetting},
+	{Kind: KindHook, Hook: HookPlacement, Open: "data replication"},
 	{Kind: KindHook, Hook: HookReload, needs: []need{needsTargets}, Serves: true},
 	{Kind: KindHook, Hook: HookCertificates, News: regions.ChangeCertificates},
 	{Kind: KindHook, Hook: HookSettings, Serves: true, settings: unsetSettings},
@@ -117,8 +117,9 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookUpdated},
 	{Kind: KindHook, Hook: HookFinalize, only: func(p Payload) bool { return p.Back }, settings: releasedVersion},
 	{
-		Kind: KindHook, Hook: HookFinalize, Final: "only a backup leads back to the former version", News: regions.ChangeFinalized,
-		Open: "upgrading the data", settings: releasedVersion,
+		Kind: KindHook, Hook: HookFinalize, Final: "returning to the previous version requires restoring a backup",
+		News: regions.ChangeFinalized,
+		Open: "data migrations", settings: releasedVersion,
 	},
 	{Kind: KindHook, Hook: HookEvacuated, Undo: undoEvacuate, News: regions.ChangeEvacuated},
 	{Kind: KindHook, Hook: HookRestored, BringsBack: true, Undo: undoRestore, News: regions.ChangeRestored},
@@ -137,21 +138,21 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{Kind: KindHeal, BringsBack: true, Whole: true},
 	{
-		Kind: KindStop, needs: []need{needsObjects}, Replicas: Ends, Destroys: true, DeletesObjects: true, End: " for good",
+		Kind: KindStop, needs: []need{needsObjects}, Replicas: Ends, Destroys: true, DeletesObjects: true, End: "terminate",
 		Undo: undoDestroy,
 	},
 	{
 		Kind: KindErase, needs: []need{needsObjects}, Erases: true, Destroys: true, DeletesObjects: true, Rights: "destroy-data",
-		Final: "only a backup brings the data back",
+		Final: "the data can only be recovered from a backup",
 	},
-	{Kind: KindLeave, Replicas: Ends, Calm: true, End: ", and their disks stay", Undo: undoEvacuate},
+	{Kind: KindLeave, Replicas: Ends, Calm: true, End: "stop (PVCs are kept)", Undo: undoEvacuate},
 	{
 		Kind: KindDiscard, needs: []need{needsDiscards}, AsTheyWere: true, Completes: true, News: regions.ChangeDiscarded,
-		Destroys: true, Final: "nothing brings back what is on them",
+		Destroys: true, Final: "the data on deleted volumes cannot be recovered",
 	},
 	{
-		Kind: KindGrow, needs: []need{needsTarget, needsClaim}, Resizes: true, News: regions.ChangeStorage, Open: "enlarging volumes",
-		Final: "no volume shrinks again",
+		Kind: KindGrow, needs: []need{needsTarget, needsClaim}, Resizes: true, News: regions.ChangeStorage, Open: "volume expansion",
+		Final: "volumes cannot shrink",
 	},
 	{Kind: KindRemount, needs: []need{needsPool, needsTarget}, Replicas: Restarts, Named: true, Resizes: true, Orphans: true},
 	{Kind: KindRemake, needs: []need{needsPool}, Resizes: true, Orphans: true, News: regions.ChangeStorage, Undo: undoChange},
@@ -175,7 +176,7 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindGiveUp, needs: []need{needsTarget}, AsTheyWere: true, Named: true, News: regions.ChangeReplaced,
-		Final: "its former disk is kept, but the database never takes it back",
+		Final: "the old volume is retained, but cannot rejoin the database",
 	},
 	{
 		Kind: KindDisk, needs: []need{needsPool, needsTarget}, Replicas: Restarts, AsTheyWere: true, Named: true, KeepsDisks: true,
@@ -183,5 +184,5 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{Kind: KindExpel, needs: []need{needsLeavers}, Replicas: Regroups, Counts: true, Everywhere: true, Final: comesBackNew},
 	{Kind: KindWithdraw, needs: []need{needsObjects}, Destroys: true, DeletesObjects: true},
-	{Kind: KindForget, Everywhere: true, News: regions.ChangeLeft, Final: "a cluster that has left comes back only as a new one"},
+	{Kind: KindForget, Everywhere: true, News: regions.ChangeLeft, Final: "a removed cluster can only be added again as a new cluster"},
 }

@@ -64,7 +64,7 @@ func leaversOf(in Input) ([]leaver, Input) {
 		case seen.Unreachable != "" && (l.evacuated || slices.Contains(in.Without, l.Region)):
 			l.lost, l.Untouched = true, seen.Unreachable
 		case seen.Unreachable == "" && seen.State.Empty():
-			l.Untouched = "nothing of the deployment is left there"
+			l.Untouched = "no objects of the deployment remain in the cluster"
 		}
 		out = append(out, l)
 	}
@@ -109,8 +109,8 @@ func leaversDepart(pic *picture) bool {
 func listLeavers(pic *picture, d *draft) {
 	for _, l := range pic.leavers {
 		d.plan.Leavers = append(d.plan.Leavers, l.LeaverView)
-		d.note(fmt.Sprintf("cluster %s leaves, since the topology does not have it: it is looked for at context %s, in namespace %s",
-			l.Name, ShellWord(regions.InLine(l.Context)), l.Namespace))
+		d.note(fmt.Sprintf("cluster %s (context %s, namespace %s) will be removed from the deployment, because it is no longer in the "+
+			"topology", l.Name, ShellWord(regions.InLine(l.Context)), l.Namespace))
 	}
 }
 
@@ -127,8 +127,8 @@ func refuseLeavers(pic *picture, d *draft) {
 	for _, l := range pic.leavers {
 		d.refuse(Refusal{
 			Code: codeDropped, Cluster: l.Name,
-			Message: fmt.Sprintf("cluster %q belongs to %s, but is missing from the topology", l.Name, d.plan.Deployment),
-			Hint:    "have it taken out first: quorate apply; or put it back",
+			Message: fmt.Sprintf("cluster %q is part of deployment %s, but is missing from the topology", l.Name, d.plan.Deployment),
+			Hint:    "run `quorate apply` to remove the cluster first, or add it back to the topology",
 		})
 	}
 }
@@ -138,14 +138,15 @@ func refuseLeavers(pic *picture, d *draft) {
 func refuseUnknownClusters(pic *picture, d *draft) {
 	dropped := regions.Dropped(pic.wide, pic.answers)
 	for _, name := range slices.Sorted(maps.Keys(dropped)) {
-		hint := "put it back: the records do not agree on where it is. Once a run has put that topology on record, it can leave"
+		hint := "add the cluster back to the topology and apply: the state ConfigMaps disagree on its context or namespace. You can " +
+			"remove it after that run"
 		if i := slices.IndexFunc(pic.answers, func(s regions.ClusterState) bool { return s.UID != "" && s.UID == dropped[name] }); i >= 0 {
-			hint = fmt.Sprintf("it is called %s there: name it %s again, since the replicas' names contain it",
-				pic.answers[i].Cluster, name)
+			hint = fmt.Sprintf("the topology calls this cluster %s: rename it back to %s, because the replicas' DNS names contain the "+
+				"cluster name", pic.answers[i].Cluster, name)
 		}
 		d.refuse(Refusal{
 			Code: codeDropped, Cluster: name, Hint: hint,
-			Message: fmt.Sprintf("cluster %q has replicas of %s, but is missing from the topology", name, d.plan.Deployment),
+			Message: fmt.Sprintf("cluster %q has replicas of deployment %s, but is missing from the topology", name, d.plan.Deployment),
 		})
 	}
 	tell := map[string][]string{}
@@ -155,16 +156,16 @@ func refuseUnknownClusters(pic *picture, d *draft) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(tell)) {
-		d.note(fmt.Sprintf("cluster %q is missing from the topology, and only the record in %s knows it: if it has replicas of %s, "+
-			"put it back", name, enumerate(tell[name]), d.plan.Deployment))
+		d.note(fmt.Sprintf("cluster %q is missing from the topology, and is recorded only in the state ConfigMap in %s: if it has "+
+			"replicas of %s, add it back to the topology", name, enumerate(tell[name]), d.plan.Deployment))
 	}
 }
 
 // noteDropped names the clusters in which a plan that destroys the deployment leaves it: only those are touched that the file names.
 func noteDropped(pic *picture, d *draft) {
 	for _, name := range slices.Sorted(maps.Keys(regions.Dropped(pic.wide, pic.answers))) {
-		d.note(fmt.Sprintf("cluster %q belongs to %s, but is missing from the topology: whatever is there stays, unless you put it back",
-			name, d.plan.Deployment))
+		d.note(fmt.Sprintf("cluster %q is part of deployment %s, but is missing from the topology: nothing is deleted there unless you "+
+			"add it back", name, d.plan.Deployment))
 	}
 }
 
@@ -180,15 +181,15 @@ func Strangers(t *regions.Topology, record regions.Record, dropped map[string]st
 
 // putBack is what lets people do anything else while a cluster cannot leave.
 func putBack(clusters ...string) string {
-	return "put " + strings.Join(clusters, ", ") + " back into the topology"
+	return "add " + strings.Join(clusters, ", ") + " back to the topology"
 }
 
 // refuseLoosePods refuses a leaving cluster whose pods no StatefulSet would end.
 func refuseLoosePods(_ *picture, d *draft, s *site) {
 	if i := slices.IndexFunc(s.state.Pods, func(pod regions.PodState) bool { return pod.Loose != nil && !pod.Terminating }); i >= 0 {
 		d.refuse(Refusal{
-			Code: "set-gone", Cluster: s.name, Message: fmt.Sprintf("%s runs without a StatefulSet", s.state.Pods[i].ID),
-			Hint: putBack(s.name) + " and apply, which makes it anew around its pods; then take the cluster out again",
+			Code: "set-gone", Cluster: s.name, Message: fmt.Sprintf("pod %s is orphaned: it has no StatefulSet", s.state.Pods[i].ID),
+			Hint: putBack(s.name) + " and apply to recreate the StatefulSet; then remove the cluster again",
 		})
 	}
 }
@@ -202,7 +203,8 @@ func (s *Saved) movedLeavers(fresh *Plan) []Moved {
 			return was == now
 		}
 		if !slices.ContainsFunc(s.Leavers, same) {
-			out = append(out, Moved{"cluster", now.Name, "it would be taken out of the deployment now, which the plan does not do"})
+			out = append(out, Moved{"cluster", now.Name, "the cluster would now be removed from the deployment, which is not in the " +
+				"saved plan"})
 		}
 	}
 	return out

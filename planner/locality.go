@@ -48,8 +48,8 @@ func checkVersion(d *draft, s *site) {
 		d.refuse(Refusal{
 			Code: "server-too-old", Cluster: s.name,
 			Message: fmt.Sprintf("%s runs Kubernetes %s, but locality.zone podLabel needs %s or newer (KEP-4742): older versions do not "+
-				"tell a pod the zone of its node, so every replica would start without a zone",
-				s.name, version, regions.ZoneCopyVersion),
+				"copy a node's zone label to its pods, so every replica would start without a zone", s.name, version,
+				regions.ZoneCopyVersion),
 			Hint: "upgrade the cluster, or " + s.otherLocality(),
 		})
 	case !semver.IsValid(version) && s.state.ZoneCopy == "":
@@ -70,13 +70,12 @@ func checkZoneCopy(d *draft, s *site) {
 			Message: fmt.Sprintf("%s: the API server (%s) does not copy the zone of a node to its pods, but locality.zone podLabel needs "+
 				"that (KEP-4742): feature gate PodTopologyLabelsAdmission or admission plugin PodTopologyLabels is off, and every "+
 				"replica would start without a zone",
-				s.name, cmp.Or(state.ServerVersion, "of an unknown version")),
-			Hint: "switch both on in the API server, or " + s.otherLocality(),
+				s.name, cmp.Or(state.ServerVersion, "unknown version")),
+			Hint: "enable both in the API server, or " + s.otherLocality(),
 		})
 	case state.ZoneCopyUnknown != "":
-		d.note(fmt.Sprintf("%s: quorate could not find out whether the API server copies the zone of a node to its pods (%s); Kubernetes "+
-			"does it from %s on, unless feature gate PodTopologyLabelsAdmission is off",
-			s.name, state.ZoneCopyUnknown, regions.ZoneCopyVersion))
+		d.note(fmt.Sprintf("%s: cannot determine whether the API server copies node zone labels to pods (%s); Kubernetes %s and later "+
+			"does, unless feature gate PodTopologyLabelsAdmission is disabled", s.name, state.ZoneCopyUnknown, regions.ZoneCopyVersion))
 	}
 }
 
@@ -85,18 +84,17 @@ func (s *site) otherLocality() string {
 	if s.state.Record.Exists || len(s.state.StatefulSets) > 0 {
 		return "set locality.zone to none; statefulSetPerZone would rename every pod, so it is only for a first installation"
 	}
-	return "write locality: {zone: statefulSetPerZone} now, before the first installation: the pods are named after it, so it cannot be " +
-		"changed later"
+	return "set locality: {zone: statefulSetPerZone} before the first installation: it determines the pod names and cannot be changed later"
 }
 
 func noteZones(d *draft, s *site) {
 	if len(s.state.Nodes) == 0 {
-		d.note(s.name + ": quorate could not list the nodes, so it takes the zones as the topology lists them")
+		d.note(s.name + ": cannot list nodes, so the availability zones in the topology are not verified")
 		return
 	}
 	for _, zone := range s.cluster.Zones {
 		if !s.hasNodeIn(zone) {
-			d.note(fmt.Sprintf("%s: no node is in zone %s, which the topology lists", s.name, zone))
+			d.note(fmt.Sprintf("%s: the topology lists availability zone %s, but no node is in that zone", s.name, zone))
 		}
 	}
 }
@@ -104,13 +102,13 @@ func noteZones(d *draft, s *site) {
 // noteZonesWithoutNodes notes zones without nodes: a StatefulSet that is pinned to one waits until it has a node.
 func noteZonesWithoutNodes(pic *picture, d *draft, s *site) {
 	if len(s.state.Nodes) == 0 {
-		d.note(s.name + ": quorate could not list the nodes, so it does not know whether every zone has one")
+		d.note(s.name + ": cannot list nodes to verify that every availability zone has a node")
 		return
 	}
 	for _, size := range pic.Topology.Pools(s.cluster) {
 		if size.Replicas > 0 && !s.hasNodeIn(size.Zone) {
-			d.note(fmt.Sprintf("%s: no node has label topology.kubernetes.io/zone=%s, but the pods of StatefulSet %s may only run there: "+
-				"%s until a node has it", s.name, size.Zone, size.Name, waits(size.Replicas)))
+			d.note(fmt.Sprintf("%s: no node has label topology.kubernetes.io/zone=%s, which the pods of StatefulSet %s require: %s "+
+				"Pending until a node has that label", s.name, size.Zone, size.Name, waits(size.Replicas)))
 		}
 	}
 }

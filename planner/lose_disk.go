@@ -19,13 +19,14 @@ func loseDisk(pic *picture, d *draft) {
 	s, p := pic.poolOf(id)
 	if p == nil {
 		d.refuse(Refusal{
-			Code: "no-such-replica", Message: fmt.Sprintf("there is no replica %s", id), Hint: "name one that `quorate status` shows",
+			Code: "no-such-replica", Message: fmt.Sprintf("replica %s does not exist", id),
+			Hint: "specify a replica listed by `quorate status`",
 		})
 		return
 	}
 	if !pic.initialised && !pic.incomplete() {
 		d.refuse(Refusal{
-			Code: "not-installed", Cluster: s.name, Message: "there is no data yet: the database is not installed",
+			Code: "not-installed", Cluster: s.name, Message: "there is no volume to discard: the database is not installed",
 			Hint: "finish the installation first: quorate apply",
 		})
 		return
@@ -43,7 +44,8 @@ func loseDisk(pic *picture, d *draft) {
 	}
 	step := d.exposed(Step{
 		ID: id.Cluster + "/disk/" + id.Pod(), Kind: KindReplace, Cluster: s.name, Region: s.region,
-		Summary: "start " + id.String() + " again with an empty disk", Why: "you named it; its old disk goes with its pod",
+		Summary: "Restart " + id.String() + " with an empty volume", Why: "requested with --discard-volume; the old PVC is deleted with " +
+			"the pod",
 		Disrupts: []regions.ReplicaID{id},
 		Payload:  Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: ConditionReady, LoseDisk: true},
 	})
@@ -68,22 +70,22 @@ func (pic *picture) poolOf(id regions.ReplicaID) (*site, *pool) {
 // awaitData plans what is left to do once no disk of the replica is about to go.
 func awaitData(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	if pic.incomplete() {
-		d.refuseAway(pic.away(), "", "nobody can tell whether the data is whole: "+d.plan.whyAway())
+		d.refuseAway(pic.away(), "", "cannot verify that the data is fully replicated: "+d.plan.whyAway())
 		return
 	}
 	down := d.members.Down[id]
 	if !down && unverifiedRun(pic) == "" {
-		d.note(id.String() + " has a disk that stays: no volume claim of it is being deleted")
+		d.note(id.String() + " keeps its volume: none of its PVCs is being deleted")
 		return
 	}
 	if pod := FindPod(s.state, id); pod != nil && pod.Waiting != "" {
-		d.note(fmt.Sprintf("%s has a new disk, but its pod does not start: %s; `quorate apply` repairs it", id, WaitsFor(*pod)))
+		d.note(fmt.Sprintf("%s has a new volume, but its pod does not start: %s; run `quorate apply` to repair it", id, WaitsFor(*pod)))
 		return
 	}
 	if down {
 		d.link(Step{
-			ID: "recovered", Kind: KindWait, Summary: "wait until " + id.String() + " is back",
-			Why:     "no volume claim of it is being deleted any more",
+			ID: "recovered", Kind: KindWait, Summary: "Wait for " + id.String() + " to become ready",
+			Why:     "none of its PVCs is being deleted any more",
 			Payload: Payload{Condition: ConditionReady, Targets: []regions.ReplicaID{id}, LoseDisk: true},
 		})
 		d.recovered(id)
@@ -99,8 +101,7 @@ func checkData(pic *picture, d *draft, after string) {
 		payload.Within, payload.LoseDisk = dataReturns.String(), true
 		return
 	}
-	d.note("quorate does not know how to ask this database whether its data is whole: make sure of that before the next replica loses " +
-		"its disk")
+	d.note("quorate has no replication check for this database: verify that the data is fully replicated before you discard another volume")
 }
 
 // refuseLosing refuses what is unsafe even if a person has named the replica.
@@ -112,27 +113,28 @@ func refuseLosing(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	})
 	switch claim := lostClaim(s.state, id); {
 	case pic.incomplete():
-		d.refuseAway(pic.away(), "", "a disk may be lost only while everybody can be seen, and "+d.plan.whyAway())
+		d.refuseAway(pic.away(), "", "discarding a volume requires all clusters to be available, but "+d.plan.whyAway())
 	case pic.Topology.ListsMembers():
 		d.refuse(Refusal{
 			Code: "member-lost-its-data", Cluster: s.name,
-			Message: fmt.Sprintf("%s: a member of %s that starts without its data would vote again under its old identity, and does "+
-				"not join", id, pic.Profile.Name),
+			Message: fmt.Sprintf("%s: %s members cannot rejoin with an empty volume, because they would vote again under their old "+
+				"member ID", id, pic.Profile.Name),
 			Hint: wayOn(pic, s, []regions.ReplicaID{id}),
 		})
 	case claim != "":
 		d.refuse(Refusal{
 			Code: codeDiskGoes, Cluster: s.name, Message: DiskGoes(s.state, id),
-			Hint: "give the claim up first, so that its StatefulSet makes a new one: `" + deleteClaimCommand(s, claim) +
-				"`; then run the same command again",
+			Hint: "delete the PVC so that the StatefulSet creates a new one: `" + deleteClaimCommand(s,
+				claim) + "`; then re-run the command",
 		})
 	case len(deletes) > 0:
 		d.refuse(Refusal{
 			Code: "volume-not-kept", Cluster: s.name,
-			Message: fmt.Sprintf("%s: volume %s would be deleted with its claim, and nobody could go back to it", id, deletes[0].Volume),
-			Hint:    "keep it first: `" + retainCommand(s, kept) + "`; then run the same command again",
+			Message: fmt.Sprintf("%s: PV %s would be deleted with its PVC, and its data could not be recovered", id, deletes[0].Volume),
+			Hint:    "retain the PV first: `" + retainCommand(s, kept) + "`; then re-run the command",
 		})
 	case len(kept) > 0:
-		d.note("quorate may not read volumes: make sure that this one is kept before you go on: `" + retainCommand(s, kept) + "`")
+		d.note("no permission to read PVs: make sure that this replica's PV is retained before you continue: `" + retainCommand(s,
+			kept) + "`")
 	}
 }

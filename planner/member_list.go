@@ -75,15 +75,16 @@ func listStep(pic *picture, d *draft, s *site) (Step, bool) {
 	step := closeStep(s, "list")
 	switch {
 	case pic.founds():
-		step.Summary, step.Payload.Founds = "let the replicas of "+s.name+" found the database", true
-		step.Why = "only until all of them have started"
+		step.Summary, step.Payload.Founds = "Enable database bootstrap in "+s.name, true
+		step.Why = "only until all initial members have started"
 		return step, !list.Says(kustomize.FoundingList(pic.Topology, pic.Profile))
 	case list.Founds() && !pic.allReported(list), list.Says(regions.ClosedList()):
 		return step, false
 	case list.Founds():
 		step.Payload.Reported = true
 	case !list.Open():
-		step.Summary, step.Why = "write the closed list of members in "+s.name, "no pod starts without it, and no empty disk with it"
+		step.Summary, step.Why = "Write the member list in "+s.name+" with bootstrap disabled",
+			"pods need this ConfigMap to start; it keeps replicas with empty volumes from starting"
 	}
 	d.listed[s] = step.ID
 	return step, true
@@ -91,8 +92,8 @@ func listStep(pic *picture, d *draft, s *site) (Step, bool) {
 
 func closeStep(s *site, name string) Step {
 	return Step{
-		ID: s.name + "/" + name, Kind: KindList, Cluster: s.name, Region: s.region, Summary: "close the list of members in " + s.name,
-		Why: "an empty disk then neither founds a database nor joins this one",
+		ID: s.name + "/" + name, Kind: KindList, Cluster: s.name, Region: s.region, Summary: "Disable database bootstrap in " + s.name,
+		Why: "prevents a replica with an empty volume from bootstrapping a second database or joining this one",
 	}
 }
 
@@ -119,8 +120,8 @@ func refuseOtherFounders(pic *picture, d *draft) {
 		return
 	}
 	if !pic.founds() {
-		d.note("no database is founded, since disks are there that may hold one: the replicas start with what is on them. If they are " +
-			"empty, begin again after `quorate destroy --delete-data " + d.plan.Deployment + "`")
+		d.note("no new database is bootstrapped, because existing volumes may contain one: the replicas start with the data on those " +
+			"volumes. If the volumes are empty, run `quorate destroy --delete-data " + d.plan.Deployment + "` and install again")
 		return
 	}
 	wanted := slices.SortedFunc(slices.Values(pic.wanted()), regions.ReplicaID.Compare)
@@ -128,9 +129,10 @@ func refuseOtherFounders(pic *picture, d *draft) {
 		if founders := s.state.MemberList.Founders(); len(founders) > 0 && !slices.Equal(founders, wanted) {
 			d.refuse(Refusal{
 				Code: codeMembersChanged, Cluster: s.name,
-				Message: fmt.Sprintf("%s: replicas have begun to found the database as %s, and the topology has others", s.name,
-					joinIDs(founders)),
-				Hint: "put the former clusters and replicas back and finish the installation; change them afterwards",
+				Message: fmt.Sprintf("%s: bootstrap has already started with members %s, but the topology lists different replicas",
+					s.name, joinIDs(founders)),
+				Hint: "restore the previous clusters and replica counts in the topology and finish the installation; change them " +
+					"afterwards",
 			})
 			return
 		}
@@ -149,14 +151,14 @@ func (p *pool) readsList(deployment string) bool {
 // offerDynamic offers that line if the plan restarts every replica anyway, and warns if the deployment has had it.
 func offerDynamic(pic *picture, d *draft) {
 	if pic.Topology.DeclaresMembers() && slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.readsList(d.plan.Deployment) }) {
-		d.note("the clusters have " + dynamicLine + ", and this plan does not: the members are fixed again afterwards, and empty disks " +
-			"can found a second database. Unless you want that, write the line under spec and apply")
+		d.note("the deployment runs with " + dynamicLine + ", but this plan reverts to static membership: replicas with empty volumes " +
+			"could then bootstrap a second database. Unless this is intended, add that line under spec and apply")
 		return
 	}
 	if pic.Topology.DeclaresMembers() && pic.Topology.Spec.Base == "" && !pic.GoesBack && len(d.plan.Refusals) == 0 &&
 		len(outdatedReplicas(pic).update) == len(pic.wanted()) {
-		d.note("this plan restarts every replica anyway: with " + dynamicLine + " under spec, members can be added, removed and " +
-			"replaced afterwards, and empty disks cannot found a second database")
+		d.note("this plan restarts every replica anyway, so consider adding " + dynamicLine + " under spec: it lets you add, remove and " +
+			"replace members, and prevents replicas with empty volumes from bootstrapping a second database")
 	}
 }
 

@@ -156,7 +156,7 @@ func (p *pool) findRecalls(pic *picture) {
 		case p.untouched(pic, m):
 			p.recalls = append(p.recalls, ordinal)
 		default:
-			p.keepOut(ordinal, "`quorate replace "+m.Replica.String()+"` is not finished")
+			p.keepOut(ordinal, "`quorate replace "+m.Replica.String()+"` has not finished")
 		}
 	}
 }
@@ -200,7 +200,7 @@ func (p *pool) findOutsiders(pic *picture) {
 			members != nil && len(listed) == 0 && ordinal < p.members:
 			p.halfIn(ordinal)
 		case ordinal >= p.created && ordinal < p.members && !p.stillFounds(ordinal, listed):
-			p.keepOut(ordinal, "it is a member, and its disk is gone")
+			p.keepOut(ordinal, "it is a database member, but its volume is lost")
 		}
 	}
 	if _, lacks := p.out[p.members-1]; lacks {

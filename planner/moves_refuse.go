@@ -17,7 +17,7 @@ func refuseMoving(pic *picture, d *draft) {
 }
 
 func movingRefusal(m regions.Move) Refusal {
-	what, command := "is leaving the database", "quorate apply"
+	what, command := "is being decommissioned", "quorate apply"
 	switch m.Kind {
 	case regions.MoveJoins:
 		what = "is joining the database"
@@ -27,8 +27,8 @@ func movingRefusal(m regions.Move) Refusal {
 	}
 	return Refusal{
 		Code: codeMoving, Cluster: m.Replica.Cluster,
-		Message: fmt.Sprintf("%s %s, and no other replica is touched meanwhile", regions.InLine(m.Replica.String()), what),
-		Hint:    "finish that first: " + command,
+		Message: fmt.Sprintf("%s %s; no other replica can be changed until that finishes", regions.InLine(m.Replica.String()), what),
+		Hint:    "finish the membership change first: " + command,
 	}
 }
 
@@ -41,8 +41,8 @@ func stayOut(pic *picture, d *draft) {
 				continue
 			}
 			d.waits[id], d.plan.ToReplace = true, append(d.plan.ToReplace, id)
-			d.putOff(Step{ID: id.Cluster + "/join/" + id.Pod(), Cluster: id.Cluster, Summary: "bring back " + id.String()}, why)
-			d.note(fmt.Sprintf("%s stays out: %s. Bring it back with `quorate replace %s`, then run the same command again", id, why, id))
+			d.putOff(Step{ID: id.Cluster + "/join/" + id.Pod(), Cluster: id.Cluster, Summary: "Recover " + id.String()}, why)
+			d.note(fmt.Sprintf("%s cannot rejoin the database: %s. Run `quorate replace %s`, then re-run this command", id, why, id))
 		}
 	}
 }

@@ -24,7 +24,7 @@ func startNameServers(pic *picture, d *draft) {
 		if why := mustAnswer(pic, d, s); why != "" {
 			answering = append(answering, d.add(Step{
 				ID: s.name + "/authority", Kind: KindVerifyDNS, Cluster: s.name, Region: s.region,
-				Summary: "the name server of " + s.name + " answers for the zone", Why: why,
+				Summary: "Wait for the DNS server in " + s.name + " to become ready", Why: why,
 				Payload: Payload{Condition: ConditionStanding},
 			}, before...))
 		}
@@ -41,8 +41,8 @@ func giveCredentials(pic *picture, d *draft) []string {
 	var states []regions.ClusterState // of empty clusters too, if the plan is offline
 	for _, s := range pic.sites {
 		if s.absent == Silent {
-			d.note(fmt.Sprintf("%s does not answer: quorate cannot check which clusters its name server may watch, and who may watch it",
-				s.name))
+			d.note(fmt.Sprintf("cluster %s is unreachable: cannot check the tokens that its DNS server uses, or the tokens that other "+
+				"DNS servers use to watch it", s.name))
 		}
 		if s.away() {
 			continue
@@ -71,7 +71,7 @@ func startNameServer(d *draft, s *site, before []string) []string {
 	}
 	return []string{d.add(Step{
 		ID: s.name + "/apply/authority", Kind: KindApply, Cluster: s.name, Region: s.region,
-		Summary: "start the name server of " + s.name, Why: "its credentials are ready",
+		Summary: "Start the DNS server in " + s.name, Why: "its credentials are ready",
 		Payload: Payload{Objects: refs},
 	}, before...)}
 }
@@ -91,15 +91,15 @@ func mustAnswer(pic *picture, d *draft, s *site) string {
 	case s.away():
 		return ""
 	case !pic.initialised:
-		return "replicas find each other only by its answers"
+		return "replicas discover each other through DNS"
 	case nameServerChanges(d, s):
-		return "its objects change"
+		return "this plan changes the DNS server's objects"
 	}
 	missing := s.state.Authority.Missing()
 	if a := s.state.Authority; missing == "" || a == nil || a.Ready == 0 {
 		return missing
 	}
-	d.note(fmt.Sprintf("%s: its name server answers, but is not complete: %s", s.name, missing))
+	d.note(fmt.Sprintf("%s: the DNS server is responding, but degraded: %s", s.name, missing))
 	return ""
 }
 

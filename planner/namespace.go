@@ -13,14 +13,15 @@ func (s *site) namespaceGoes() bool {
 
 func (s *site) goesText() string {
 	if s.destroyed { // mostly an earlier destroy has deleted it
-		return fmt.Sprintf("%s: namespace %s is being deleted, and all that is in it goes with it", s.name, s.answer.State.Namespace)
+		return fmt.Sprintf("%s: namespace %s and all objects in it are being deleted", s.name, s.answer.State.Namespace)
 	}
-	left := "its replicas are gone"
+	left := "its replicas are already deleted"
 	if n := len(s.answer.State.Pods); n > 0 {
-		left = "its " + replicaCount(n) + " and their disks are about to go"
+		left = replicaCount(n) + " will be deleted with it, including PVCs"
 	}
-	return fmt.Sprintf("%s: somebody deleted namespace %s, and that cannot be undone: %s, count as down, and nothing is planned there; "+
-		"once the namespace is gone, `quorate apply` brings the replicas back with empty disks", s.name, s.answer.State.Namespace, left)
+	return fmt.Sprintf("%s: namespace %s is being deleted, which cannot be cancelled: %s. The cluster's replicas count as down, and the "+
+		"plan skips it. After the deletion finishes, `quorate apply` recreates the replicas with empty volumes", s.name,
+		s.answer.State.Namespace, left)
 }
 
 // NamespacesGoing returns the clusters whose namespace is being deleted, in the plan's order.

@@ -25,9 +25,8 @@ func noteUnfinished(d *draft, s *site) {
 		if p.live == nil || p.templateChanged || len(p.outdated()) == 0 {
 			continue
 		}
-		d.note(fmt.Sprintf("%s: StatefulSet %s already has a template that %s not run: either an update was not finished, or someone "+
-			"changed it; the reason beside each step shows the difference",
-			s.name, p.name, doNot(len(p.outdated()))))
+		d.note(fmt.Sprintf("%s: StatefulSet %s has a pod template that %s not run yet: either an update was interrupted, or the "+
+			"template was changed outside quorate; each step's reason shows the difference", s.name, p.name, doNot(len(p.outdated()))))
 	}
 }
 
@@ -37,12 +36,11 @@ func noteReleased(d *draft, s *site) {
 		switch {
 		case !p.released():
 		case p.leftAlone:
-			d.note(fmt.Sprintf("%s: the partition of %s is released: its controller restarts pods by itself when the template changes; "+
-				"to stop that: quorate release --take-back %s",
-				s.name, p.name, s.name))
+			d.note(fmt.Sprintf("%s: the partition of StatefulSet %s is released, so Kubernetes restarts its pods whenever the pod "+
+				"template changes; to pin it again: quorate release --undo %s", s.name, p.name, s.name))
 		default:
-			d.note(fmt.Sprintf("%s: the partition of %s was released, but this plan changes the StatefulSet: quorate holds the partition "+
-				"again, also afterwards", s.name, p.name))
+			d.note(fmt.Sprintf("%s: the partition of StatefulSet %s was released, but this plan changes the StatefulSet: quorate pins "+
+				"the partition again and leaves it pinned", s.name, p.name))
 		}
 	}
 }
@@ -58,9 +56,9 @@ func noteOrdered(pic *picture, d *draft) {
 				continue
 			}
 			noted[p.name] = true
-			d.note(fmt.Sprintf("StatefulSet %s starts the replicas of a cluster one after the other, each when the one before is ready "+
-				"(podManagementPolicy OrderedReady, the default). If your replicas become ready only with a majority over all clusters, "+
-				"none ever will: write podManagementPolicy: Parallel; it cannot be changed after the installation", p.name))
+			d.note(fmt.Sprintf("StatefulSet %s starts each pod only after the previous pod is ready (podManagementPolicy OrderedReady, "+
+				"the default). If readiness requires a quorum across clusters, no pod will ever become ready: set podManagementPolicy: "+
+				"Parallel now, because it cannot be changed after installation", p.name))
 		}
 	}
 }
@@ -104,7 +102,7 @@ func noteRemoved(pic *picture, d *draft, s *site) {
 		}
 	}
 	if len(gone) > 0 {
-		d.note(fmt.Sprintf("%s: %s %s on record, but no longer there: somebody deleted %s; this plan creates %[4]s again",
+		d.note(fmt.Sprintf("%s: %s %s recorded in the state ConfigMap but missing from the cluster; this plan recreates %s",
 			s.name, strings.Join(gone, ", "), isAre(len(gone)), itThem(len(gone))))
 	}
 }
@@ -112,18 +110,18 @@ func noteRemoved(pic *picture, d *draft, s *site) {
 // noteLeft notes which values of the overlay are not applied because another manager owns the field.
 func noteLeft(d *draft, s *site, o regions.ObjectState) {
 	for _, l := range o.Left {
-		d.note(fmt.Sprintf("%s: %s: %s stays as field manager %q has set it%s: labels and annotations of a namespace are left to whoever "+
-			"sets them; for your value, write it there",
-			s.name, o.Ref, l.Field, l.Manager, since(o.Left, l.Manager)))
+		d.note(fmt.Sprintf("%s: %s: %s keeps the value set by field manager %q%s: quorate does not overwrite namespace labels or "+
+			"annotations of other managers; to use your value, set it on the namespace directly", s.name, o.Ref, l.Field, l.Manager,
+			since(o.Left, l.Manager)))
 	}
 }
 
 // unseenReadOnly lists what a read-only plan cannot see.
 func unseenReadOnly() []string {
 	return []string{
-		"what API servers fill in and webhooks change",
+		"API server defaults and webhook mutations",
 		"conflicts with other field managers",
-		"what would be refused: fields that may not change, invalid values, quotas, missing rights",
+		"rejections (immutable fields, invalid values, quotas, missing permissions)",
 	}
 }
 
@@ -131,8 +129,8 @@ func unseenReadOnly() []string {
 func noteReadOnly(pic *picture, d *draft) {
 	if pic.ReadOnly {
 		d.plan.ReadOnly = true
-		d.note("read-only: quorate only read the clusters, and worked out itself what would change. It did not see: " +
-			strings.Join(unseenReadOnly(), "; ") + ". This plan cannot be run; to see all of this, use `quorate plan`")
+		d.note("this read-only plan was computed without server-side dry runs and cannot be applied. It does not show: " +
+			strings.Join(unseenReadOnly(), "; ") + ". For a complete plan, run `quorate plan`")
 	}
 }
 
@@ -140,7 +138,7 @@ func noteReadOnly(pic *picture, d *draft) {
 func noteForced(pic *picture, d *draft) {
 	for _, manager := range pic.ForceManagers {
 		if !ownsAnything(pic, manager) && !pic.Offline {
-			d.note("--force-manager " + manager + ": no field manager of that name has set a field to another value")
+			d.note("--force-manager " + manager + " has no effect: no field manager with that name has a conflicting value")
 		}
 	}
 }

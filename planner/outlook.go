@@ -112,7 +112,7 @@ func (p *Plan) length(start time.Duration, seen bool) Length {
 // open returns what a step does for a time that nobody knows; empty if there is nothing like that.
 func (s Step) open() string {
 	if s.Payload.MovesData {
-		return "moving data"
+		return "data rebalancing"
 	}
 	return s.Traits().Open
 }

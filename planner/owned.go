@@ -35,11 +35,11 @@ func noteStrange(d *draft, s *site, refs []regions.ObjectRef) {
 		if isOwned(ref, s.cluster.Namespace, s.desired) {
 			continue
 		}
-		where := "belongs to the whole cluster"
+		where := "is cluster-scoped"
 		if ref.Namespace != "" {
 			where = "is in namespace " + ref.Namespace
 		}
-		d.note(fmt.Sprintf("%s: %s is on record as this deployment's, but %s, and not in the overlay: it stays. If nobody needs it, "+
-			"delete it yourself; the next change takes it off the record", s.name, ref, where))
+		d.note(fmt.Sprintf("%s: %s is listed in the state ConfigMap but is not deleted, because it %s and is not in the overlay. Delete "+
+			"it manually if it is unused; the next change removes it from the state ConfigMap", s.name, ref, where))
 	}
 }

@@ -23,8 +23,8 @@ func passes(rejected string) bool {
 func notYet(s *site, o regions.ObjectState) Refusal {
 	return Refusal{
 		Code: codeNotYet, Cluster: s.name,
-		Message: fmt.Sprintf("%s: the API server does not take %s yet: %s", s.name, o.Ref, o.Rejected),
-		Hint:    "this needs nothing but time: `quorate apply` waits for it",
+		Message: fmt.Sprintf("%s: the API server temporarily rejects %s: %s", s.name, o.Ref, o.Rejected),
+		Hint:    "this resolves by itself; `quorate apply` waits and retries",
 	}
 }
 
@@ -45,13 +45,14 @@ func Passing(in Input) []string {
 		}
 		for _, object := range o.Objects {
 			if passes(object.Rejected) && !o.State.NamespaceTerminating {
-				out = append(out, fmt.Sprintf("%s takes %s (%s)", o.Cluster, object.Ref, regions.OneLine(object.Rejected)))
+				out = append(out, fmt.Sprintf("the API server of %s accepts %s (%s)", o.Cluster, object.Ref,
+					regions.OneLine(object.Rejected)))
 				break
 			}
 		}
 	}
 	if len(going) > 0 {
-		out = slices.Insert(out, 0, "the namespace of "+strings.Join(going, ", ")+" is gone")
+		out = slices.Insert(out, 0, "the namespace in "+strings.Join(going, ", ")+" is fully deleted")
 	}
 	if len(out) == 0 {
 		return nil

@@ -53,11 +53,11 @@ func lackedNode(state regions.ClusterState, id regions.ReplicaID, updated bool) 
 	if place == nil || place.Node != "" {
 		return ""
 	}
-	return fmt.Sprintf("a node that could take %s back (%s)", id, place)
+	return fmt.Sprintf("a node on which %s can be rescheduled (%s)", id, place)
 }
 
 // expectNodes is the hint for that case.
-const expectNodes = "uncordon a node or add one; where nodes are added once pods need them, pass --expect-nodes"
+const expectNodes = "uncordon or add a node; if an autoscaler adds nodes on demand, pass --expect-nodes"
 
 // awaitNodes notes which steps will wait for a node. A drill begins only if all its replicas have one.
 func awaitNodes(pic *picture, d *draft) {
@@ -66,21 +66,21 @@ func awaitNodes(pic *picture, d *draft) {
 		for _, lacked := range d.plan.lackedNodes(step, pic.answers) {
 			switch {
 			case pic.ExpectNodes:
-				d.note(fmt.Sprintf("%s does not wait for %s: --expect-nodes", step.Summary, lacked))
+				d.note(fmt.Sprintf("because of --expect-nodes, step \"%s\" does not wait for %s", step.Summary, lacked))
 			case step.Traits().Calm:
 				d.refuse(Refusal{
 					Code: "no-node", Step: step.ID, Hint: expectNodes,
-					Message: fmt.Sprintf("a drill begins only where its replicas can come back, and to %s would wait for %s", step.Summary,
-						lacked),
+					Message: fmt.Sprintf("a drill requires that its pods can be rescheduled, but step \"%s\" would wait for %s",
+						step.Summary, lacked),
 				})
 			default:
 				waits = true
-				d.note(fmt.Sprintf("%s waits for %s", step.Summary, lacked))
+				d.note(fmt.Sprintf("step \"%s\" will wait for %s", step.Summary, lacked))
 			}
 		}
 	}
 	if waits {
-		d.note("to go on there: " + expectNodes)
+		d.note("to unblock the steps that wait for a node: " + expectNodes)
 	}
 	noteUnseenNodes(pic, d)
 }
@@ -94,7 +94,7 @@ func noteUnseenNodes(pic *picture, d *draft) {
 			})
 		}
 		if slices.Contains(s.state.NotLooked, regions.NotLookedNodes) && slices.ContainsFunc(d.plan.Steps, ends) {
-			d.note(s.name + ": replicas are restarted without knowing whether a node could take them back, since nodes may not be listed")
+			d.note(s.name + ": no permission to list nodes, so pods are restarted without checking that they can be rescheduled")
 		}
 	}
 }

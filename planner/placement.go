@@ -68,13 +68,13 @@ func unplaceable(pic *picture) []string {
 	for _, rule := range pic.Replication {
 		switch name := regions.InLine(rule.Of); {
 		case rule.OneRegion:
-			out = append(out, name+" is kept in one region")
+			out = append(out, name+" is constrained to one region")
 		case !isRaised(pic, rule) && !layout.HasPlacesFor(rule.Voters):
 			out = append(out, fmt.Sprintf("%s has %s", name, count(rule.Voters, "voter")))
 		}
 	}
 	if own := pic.Profile.Hooks.Placement.Internal; !layout.HasPlacesFor(own) {
-		out = append(out, fmt.Sprintf("the database's own data has %d voters, too many of which would be in one region", own))
+		out = append(out, fmt.Sprintf("the database's system ranges have %d voters, too many of which would be in one region", own))
 	}
 	return out
 }
@@ -90,17 +90,17 @@ func noteRules(pic *picture, d *draft) {
 		return
 	}
 	if stuck := unplaceable(pic); len(stuck) > 0 {
-		d.note("no region may fail, and nothing waits for the data to spread, as long as " + strings.Join(stuck, "; ") +
-			": change that in the database, or the number of replicas")
+		d.note("the database cannot tolerate the loss of a region, and the run does not wait for data to rebalance, because " +
+			strings.Join(stuck, "; ") + ": change the replication settings in the database, or the number of replicas")
 	}
 	for _, rule := range pic.Replication {
 		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !isRaised(pic, rule) {
-			d.note(fmt.Sprintf("%s has a rule of its own with %s, and survive.voters is %d: that stays as it is", regions.InLine(rule.Of),
-				count(rule.Voters, "voter"), want))
+			d.note(fmt.Sprintf("%s has its own replication setting of %s, while survive.voters is %d: quorate does not change that "+
+				"setting", regions.InLine(rule.Of), count(rule.Voters, "voter"), want))
 		}
 	}
 	if pic.Placing == nil && PlacementAsks(pic.Input) != nil {
-		d.note("the database was not asked whether its data is spread over the regions: `quorate status` tells")
+		d.note("data placement across regions was not checked; see `quorate status`")
 	}
 }
 
@@ -131,12 +131,12 @@ func place(pic *picture, d *draft) bool {
 	if layout.Replication = regions.Placed(layout.Replication); d.plan.runs(HookReplication) {
 		layout.Replication = raisedRules(pic)
 	}
-	why := "no region may fail until then"
+	why := "the loss of a region is not tolerated until then"
 	if unplaced(pic.Input) {
-		why += "; now there are " + pic.Placing.String()
+		why += "; currently " + pic.Placing.String()
 	}
 	d.link(Step{
-		ID: "placement", Kind: KindHook, Summary: "wait until no range would lose its quorum with one region", Why: why,
+		ID: "placement", Kind: KindHook, Summary: "Wait for all ranges to be replicated across regions", Why: why,
 		Payload: Payload{Hook: HookPlacement, Rules: layout.Replication},
 	})
 	return true

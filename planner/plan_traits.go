@@ -34,7 +34,7 @@ func (p *Plan) Final() []string {
 	}
 	for i, why := range reasons {
 		if n := more[why]; n > 0 {
-			first[i] += " (and " + count(n, "step") + " more)"
+			first[i] += " (and " + count(n, "more step") + ")"
 		}
 		reasons[i] = first[i] + ": " + why
 	}

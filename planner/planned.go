@@ -46,7 +46,7 @@ func (f *ForeignTemplate) Error() string {
 	if more := len(f.Changes) - shown; more > 0 {
 		fields = append(fields, fmt.Sprintf("and %d more fields", more))
 	}
-	return fmt.Sprintf("somebody changed the pod template of StatefulSet %s in %s after this run was planned: %s", f.Pool, f.Cluster,
+	return fmt.Sprintf("the pod template of StatefulSet %s in %s was changed after this run was planned: %s", f.Pool, f.Cluster,
 		strings.Join(fields, "; "))
 }
 
@@ -78,7 +78,7 @@ func Changed(cluster string, set regions.StatefulSetState, planned map[string]an
 	for i := range changes {
 		if changes[i].By == "" && len(set.TemplateWriters) > 0 { // nobody owns a field that was removed
 			last := slices.MaxFunc(set.TemplateWriters, func(a, b regions.FieldConflict) int { return a.Time.Compare(b.Time) })
-			changes[i].By = fmt.Sprintf("the last to write was %q, at %s", last.Manager, instant(last.Time))
+			changes[i].By = fmt.Sprintf("last modified by %q at %s", last.Manager, instant(last.Time))
 		}
 	}
 	return &ForeignTemplate{Cluster: cluster, Pool: set.Name, Changes: changes}

@@ -119,7 +119,7 @@ func quotaBlockingRecreation(quotas []regions.Quota, state regions.ClusterState,
 				continue
 			}
 			if needed > q.Hard {
-				return fmt.Sprintf("%s %s could not be recreated: ResourceQuota %s has no room in %s", write.Object.Kind,
+				return fmt.Sprintf("%s %s could not be recreated: it would exceed ResourceQuota %s for %s", write.Object.Kind,
 					regions.InLine(write.Object.Name), regions.InLine(q.Name), regions.InLine(q.Resource))
 			}
 		}

@@ -88,9 +88,9 @@ const (
 func BreaksPromise(e regions.Exposure, promise regions.Failure) string {
 	switch {
 	case !e.Available():
-		return fmt.Sprintf("the quorum would be lost (slack %d)", e.Slack)
+		return fmt.Sprintf("the database would lose quorum (quorum margin %d)", e.Slack)
 	case promise != "" && promise != regions.FailureNone && !e.Survives[promise]:
-		return fmt.Sprintf("survive.whileUpdating promises that any %s can fail safely meanwhile, and that would not be so", promise)
+		return fmt.Sprintf("the database would not tolerate the loss of one %s (required by survive.whileUpdating)", promise)
 	}
 	return ""
 }
@@ -110,12 +110,12 @@ func (d *draft) keepsPromise(s Step) bool {
 	reason := BreaksPromise(*s.Exposure, d.plan.PromisedMeanwhile())
 	switch {
 	case unknown && silent != "":
-		d.putOff(s, "nobody knows whether the database would survive it without "+silent)
+		d.putOff(s, "cannot determine whether the database stays available during this step without "+silent)
 		return false
 	case unknown, reason == "":
 		return true
 	case silent != "":
-		d.putOff(s, reason+" without "+silent+", whose replicas count as down"+d.weakestText())
+		d.putOff(s, reason+", because the replicas in "+silent+" count as down"+d.weakestText())
 		return false
 	}
 	d.refuse(Refusal{
@@ -130,15 +130,15 @@ func (d *draft) promiseHint(e regions.Exposure) string {
 	weakest, found := d.members.Layout.Weakest()
 	switch {
 	case !e.Available():
-		return "add replicas or regions, and let them become ready, before this one is taken down"
+		return "add replicas or regions, and wait for them to become ready before restarting this replica"
 	case found && weakest.Placing != nil:
-		return "run `quorate apply` first, which waits until the database has spread its data; `quorate status` says how far it is"
+		return "run `quorate apply` first, which waits until the data is replicated across regions; `quorate status` shows the progress"
 	case found && weakest.OneRegion:
-		return "have the database spread " + weakest.Of + " over the regions, or lower survive.whileUpdating"
+		return "configure the database to replicate " + weakest.Of + " across regions, or lower survive.whileUpdating"
 	case found:
-		return "have the database give " + weakest.Of + " as many voters, or lower survive.whileUpdating"
+		return "raise the number of voters of " + weakest.Of + " in the database to survive.voters, or lower survive.whileUpdating"
 	case d.grows:
-		return "the new replicas would come only after this: change their number and the rest in two runs, or lower survive.whileUpdating"
+		return "new replicas are added only after this step: scale up in a separate run first, or lower survive.whileUpdating"
 	}
 	return "lower survive.whileUpdating, or add replicas or regions"
 }
@@ -162,10 +162,10 @@ func notePromise(pic *picture, d *draft) {
 	switch p := d.plan.Promise; {
 	case p.Basis != basisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.AtRest.Survives[p.Failure]:
 	case pic.spreading && d.members.Layout.Exposure(nil).Survives[p.Failure]:
-		d.note(fmt.Sprintf("survive.failure promises that any %s can fail safely: that is not so now, and it is at the end of this plan",
-			p.Failure))
+		d.note(fmt.Sprintf("the database does not tolerate the loss of one %s yet (required by survive.failure); it will at the end of "+
+			"this plan", p.Failure))
 	default:
-		d.note(fmt.Sprintf("survive.failure promises that any %s can fail safely; as the replicas are placed now, that is not so, even "+
-			"with all of them up%s", p.Failure, d.weakestText()))
+		d.note(fmt.Sprintf("with the current replica placement, the database does not tolerate the loss of one %s (required by "+
+			"survive.failure), even when all replicas are ready%s", p.Failure, d.weakestText()))
 	}
 }

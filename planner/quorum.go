@@ -28,20 +28,20 @@ func MayRun(states []regions.ClusterState) []regions.ReplicaID {
 func MayServe(profile kustomize.Profile, silent []string, running []regions.ReplicaID, answers []QuorumAnswer) string {
 	switch {
 	case len(silent) > 0:
-		return "replicas may serve in " + strings.Join(silent, ", ") + ", where nobody can ask"
+		return "replicas may be serving in " + strings.Join(silent, ", ") + ", which cannot be reached"
 	case len(running) > 0 && !KnowsQuorum(profile.Hooks):
-		return fmt.Sprintf("replicas run, and nothing is known that they could be asked (profile %s)", profile.Name)
+		return fmt.Sprintf("replicas are running, and profile %s has no quorum check", profile.Name)
 	}
 	var doubts []string
 	for _, id := range running {
 		at := slices.IndexFunc(answers, func(a QuorumAnswer) bool { return a.Replica == id })
 		switch {
 		case at < 0:
-			doubts = append(doubts, id.String()+" runs and was not asked")
+			doubts = append(doubts, id.String()+" is running and was not queried")
 		case answers[at].Serves:
-			return id.String() + " answers as only a database with a quorum does"
+			return id.String() + " reports that the database has quorum"
 		case answers[at].Problem != "":
-			doubts = append(doubts, fmt.Sprintf("%s runs and gave no answer (%s)", id, answers[at].Problem))
+			doubts = append(doubts, fmt.Sprintf("%s is running but did not respond (%s)", id, answers[at].Problem))
 		}
 	}
 	const shown = 3

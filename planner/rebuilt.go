@@ -53,8 +53,8 @@ func recordRebuilt(pic *picture, d *draft) {
 		former := formerUIDs(s.state, pic.answers)
 		d.rebuilt = append(d.rebuilt, d.add(Step{
 			ID: "rebuilt/" + s.name, Kind: KindHook, Region: s.region,
-			Summary: fmt.Sprintf("put on record that %s was rebuilt, with UID %s", s.name, s.state.UID),
-			Why:     "it takes the place of the cluster with UID " + strings.Join(former, ", "),
+			Summary: fmt.Sprintf("Record that cluster %s was rebuilt (new UID %s)", s.name, s.state.UID),
+			Why:     "replaces the cluster with UID " + strings.Join(former, ", "),
 			Payload: Payload{Hook: HookRebuilt, Rebuilt: &Successor{Cluster: s.name, UID: s.state.UID, Former: former}},
 		}))
 	}
@@ -87,21 +87,24 @@ func refuseNotRebuilt(pic *picture, d *draft) {
 		if _, said := pic.Rebuilt[s.name]; !said {
 			continue
 		}
-		refusal := Refusal{Code: "not-rebuilt", Cluster: s.name, Hint: "leave out --rebuilt " + s.name}
+		refusal := Refusal{Code: "not-rebuilt", Cluster: s.name, Hint: "omit --rebuilt " + s.name}
 		recorded, _ := pic.otherUID(s.state, pic.answers)
 		switch {
 		case s.absent == Evacuated:
-			refusal.Message = fmt.Sprintf("--rebuilt %s: region %s is evacuated, and nothing is started there", s.name, s.region)
-			refusal.Hint = fmt.Sprintf("say it as the region comes back: quorate region restore %s --rebuilt %s", s.region, s.name)
+			refusal.Message = fmt.Sprintf("--rebuilt %s: region %s is evacuated, so no replicas are started there", s.name, s.region)
+			refusal.Hint = fmt.Sprintf("pass the flag when you restore the region: quorate region restore %s --rebuilt %s", s.region,
+				s.name)
 		case s.away():
-			refusal.Message = fmt.Sprintf("--rebuilt %s: %s does not answer, so nobody can tell which cluster it is now", s.name, s.name)
-			refusal.Hint = "wait until " + s.name + " can be reached, then run the same command again"
+			refusal.Message = fmt.Sprintf("--rebuilt %s: cluster %s is unreachable, so its UID cannot be verified", s.name, s.name)
+			refusal.Hint = "wait until " + s.name + " is reachable, then re-run the command"
 		case recorded != "" || hasWord(pic, s):
 			continue // it is refused as the wrong cluster, or --rebuilt counts
 		case len(formerUIDs(s.state, pic.answers)) == 0 && !pinned(pic, s):
-			refusal.Message = fmt.Sprintf("--rebuilt %s: no other cluster has %s on record, so it takes nobody's place", s.name, s.name)
+			refusal.Message = fmt.Sprintf("--rebuilt %s: no other cluster has recorded a cluster named %s, so there is none to replace",
+				s.name, s.name)
 		default:
-			refusal.Message = fmt.Sprintf("--rebuilt %s: %s is the cluster that is on record (UID %s)", s.name, s.name, s.state.UID)
+			refusal.Message = fmt.Sprintf("--rebuilt %s: cluster %s was not rebuilt: it still has the recorded UID %s", s.name, s.name,
+				s.state.UID)
 		}
 		d.refuse(refusal)
 	}
@@ -142,9 +145,9 @@ func refuseForgotten(pic *picture, d *draft) {
 	names := enumerate(silent)
 	d.refuse(Refusal{
 		Code: "no-majority", Cluster: silent[0],
-		Message: fmt.Sprintf("%s is empty and has forgotten what the latest runs agreed on, and %s, which may know, cannot be reached",
-			enumerate(emptied), names),
-		Hint: "wait until " + names + " can be reached; or, if nothing else can change the deployment there, go on without: " +
+		Message: fmt.Sprintf("cannot determine the latest lock state: %s is empty and has lost it, and %s, which may have it, is "+
+			"unreachable", enumerate(emptied), names),
+		Hint: "wait until " + names + " is reachable; or, if no other run can be active there, exclude it from the lock quorum: " +
 			withoutHint(pic, silent),
 	})
 }
@@ -171,7 +174,7 @@ func (in Input) setAside(o Observation) Observation {
 		refusal := in.notRecorded(c, o.State, recorded, where, in.everybody())
 		reason = refusal.Message + "; " + refusal.Hint
 	} else if !o.State.NamespaceExists {
-		reason = "its region is evacuated, and its namespace is gone"
+		reason = "the region is evacuated, and the namespace no longer exists"
 	}
 	if reason == "" {
 		return o

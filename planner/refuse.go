@@ -55,9 +55,9 @@ func NoNameServer(t *regions.Topology) (Refusal, bool) {
 	}
 	return Refusal{
 		Code: "no-authority",
-		Message: "nobody would answer the replicas' names after this run: the topology names no name server (spec.dns.authorities), and " +
-			"the clusters are not a sandbox",
-		Hint: "run a name server inside every cluster (spec.dns.publish.serve.inCluster); or let quorate update a name server of yours " +
+		Message: "the replicas' DNS names would not resolve after this run: the topology configures no DNS server " +
+			"(spec.dns.authorities), and the clusters are not a sandbox",
+		Hint: "run a DNS server in every cluster (spec.dns.publish.serve.inCluster); or let quorate update your own DNS server " +
 			"(spec.dns.publish.rfc2136); or run `quorate dns serve` where the pods can reach it, and list its address in " +
 			"spec.dns.authorities",
 	}, true
@@ -85,8 +85,8 @@ func refuseDroppedObjects(pic *picture, d *draft, s *site) {
 		}
 		d.refuse(Refusal{
 			Code: "dropped-" + strings.ToLower(ref.Kind), Cluster: s.name,
-			Message: fmt.Sprintf("%s: %s belongs to %s, but is missing from the overlay", s.name, ref, d.plan.Deployment),
-			Hint:    "put it back; quorate never deletes an object with data because it is missing from a file",
+			Message: fmt.Sprintf("%s: %s belongs to deployment %s, but is missing from the overlay", s.name, ref, d.plan.Deployment),
+			Hint:    "add it back to the manifests; quorate never prunes objects that hold data",
 		})
 	}
 }
@@ -110,7 +110,8 @@ func refuseShapes(d *draft, s *site) {
 			d.refuse(Refusal{
 				Code: "update-strategy", Cluster: s.name,
 				Message: fmt.Sprintf("%s: the overlay's StatefulSet %s has updateStrategy %s", s.name, ref.Name, strategy),
-				Hint:    "set updateStrategy.type to RollingUpdate in the base, or remove it: quorate updates replicas by the partition",
+				Hint: "set updateStrategy.type to RollingUpdate in your manifests, or remove the field: quorate uses the " +
+					"rolling-update partition to update replicas",
 			})
 		}
 	}
@@ -133,7 +134,9 @@ func refuseOnDelete(_ *picture, d *draft, s *site) {
 		d.refuse(Refusal{
 			Code: "update-strategy", Cluster: s.name,
 			Message: fmt.Sprintf("%s: StatefulSet %s has updateStrategy OnDelete", s.name, p.name),
-			Hint: fmt.Sprintf(`quorate needs a RollingUpdate with a partition; to change both at once: kubectl --context %s -n %s patch statefulset %s --type merge -p '{"spec":{"updateStrategy":{"type":"RollingUpdate","rollingUpdate":{"partition":%d}}}}'`,
+			Hint: fmt.Sprintf("quorate needs RollingUpdate with a partition; set both at once: kubectl --context %s -n %s patch "+
+				"statefulset %s --type merge -p "+
+				"'{\"spec\":{\"updateStrategy\":{\"type\":\"RollingUpdate\",\"rollingUpdate\":{\"partition\":%d}}}}'",
 				s.cluster.Context, s.cluster.Namespace, p.name, p.live.Replicas),
 		})
 	}

@@ -22,26 +22,25 @@ func refuseTakenBack(pic *picture, d *draft) {
 	case run == nil:
 	case pic.Again:
 		d.plan.TakenBack = run.ID
-		d.note(fmt.Sprintf("run %s has put back what was there before these pod templates, and this plan runs them again: --again", run.ID))
+		d.note(fmt.Sprintf("this plan re-applies pod templates that run %s rolled back (--reapply)", run.ID))
 	case run.Doubt != "":
 		d.refuse(Refusal{
-			Code: "taken-back",
-			Message: fmt.Sprintf("it is not certain whether run %s has put back what was there before these pod templates: %s", run.ID,
-				run.Doubt),
-			Hint: "if it has, change in the topology what went wrong, such as image; if not, or to try the same again: quorate apply " +
-				"--again",
+			Code:    "taken-back",
+			Message: fmt.Sprintf("cannot determine whether run %s rolled back these pod templates: %s", run.ID, run.Doubt),
+			Hint: "if they were rolled back, fix the cause in the topology (for example the image); otherwise, or to retry them " +
+				"unchanged: quorate apply --reapply",
 		})
 	case run.Outcome != regions.OutcomeDone:
 		d.refuse(Refusal{
 			Code:    "taken-back",
-			Message: fmt.Sprintf("run %s began to put back what was there before these pod templates, and did not finish", run.ID),
-			Hint:    "go on with that: quorate rollback; to try the same pod templates again: quorate apply --again",
+			Message: fmt.Sprintf("run %s started to roll back these pod templates, but did not finish", run.ID),
+			Hint:    "resume the rollback: quorate rollback; or retry the same pod templates: quorate apply --reapply",
 		})
 	default:
 		d.refuse(Refusal{
 			Code:    "taken-back",
-			Message: fmt.Sprintf("run %s has put back what was there before these pod templates", run.ID),
-			Hint:    "change in the topology what went wrong, such as image; to try the same again: quorate apply --again",
+			Message: fmt.Sprintf("run %s rolled back these pod templates", run.ID),
+			Hint:    "fix the cause in the topology (for example the image); or retry the same pod templates: quorate apply --reapply",
 		})
 	}
 }
@@ -112,10 +111,10 @@ func refuseFinalized(pic *picture, d *draft) {
 		if to := kustomize.VersionOf(u.to); data != "" && lowers(u) && semver.Compare(semver.MajorMinor(to), data) < 0 {
 			d.refuse(Refusal{
 				Code: "finalized",
-				Message: fmt.Sprintf("%s cannot be put back: the upgrade to %s is final, and an older version does not read its data", to,
-					strings.TrimPrefix(data, "v")),
-				Hint: "write a version from " + strings.TrimPrefix(data, "v") + " on; " +
-					cmp.Or(pic.Profile.Upgrade.Lower, "only a backup leads back to an earlier one"),
+				Message: fmt.Sprintf("cannot downgrade to %s: the upgrade to %s is finalized, and older versions cannot read the data",
+					to, strings.TrimPrefix(data, "v")),
+				Hint: "use version " + strings.TrimPrefix(data, "v") + " or later; " + cmp.Or(pic.Profile.Upgrade.Lower,
+					"returning to an earlier version requires restoring a backup"),
 			})
 			return
 		}

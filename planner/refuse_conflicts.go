@@ -21,16 +21,15 @@ func refuseConflicts(pic *picture, d *draft, s *site, o regions.ObjectState) {
 		if slices.Contains(forced, manager) {
 			continue
 		}
-		hint := fmt.Sprintf("to put the overlay's value back and overwrite only this manager: quorate apply --force-manager %s; to keep "+
-			"the other value, write it into the topology or the base; for details: %s",
-			ShellWord(manager), kubectlGet(s.cluster, o.Ref))
+		hint := fmt.Sprintf("to overwrite this field manager's value with the overlay's: quorate apply --force-manager %s; to keep the "+
+			"live value, add it to the topology or your manifests; for details: %s", ShellWord(manager), kubectlGet(s.cluster, o.Ref))
 		if manager == RolloutManager {
-			hint = "quorate changes these fields itself during a run: remove them from the base"
+			hint = "quorate manages these fields during a run: remove them from your manifests"
 		}
 		d.refuse(Refusal{
 			Code: "conflict", Cluster: s.name,
-			Message: fmt.Sprintf("%s: %s: %s is set by field manager %q to another value%s",
-				s.name, o.Ref, strings.Join(conflictFields(o.Conflicts, manager), ", "), manager, since(o.Conflicts, manager)),
+			Message: fmt.Sprintf("%s: %s: %s was set to a different value by field manager %q%s", s.name, o.Ref,
+				strings.Join(conflictFields(o.Conflicts, manager), ", "), manager, since(o.Conflicts, manager)),
 			Hint: hint,
 		})
 	}
@@ -70,7 +69,7 @@ func kubectlGet(c regions.Cluster, ref regions.ObjectRef) string {
 func since(conflicts []regions.FieldConflict, manager string) string {
 	for _, c := range conflicts {
 		if c.Manager == manager && !c.Time.IsZero() {
-			return ", at " + instant(c.Time)
+			return " at " + instant(c.Time)
 		}
 	}
 	return ""

@@ -17,25 +17,24 @@ func refuseScaleIn(pic *picture, d *draft, s *site) {
 		case p.replicas() == p.members && p.byHand() && (len(s.pools) == 1 || len(s.cluster.Pools) > 0):
 			d.refuse(Refusal{
 				Code: "scale-in", Cluster: s.name,
-				Message: fmt.Sprintf("%s: someone scaled StatefulSet %s to %d replicas%s, but the topology says %d",
+				Message: fmt.Sprintf("%s: StatefulSet %s was scaled to %d replicas outside quorate%s, but the topology specifies %d",
 					s.name, p.name, p.members, scaledByText(*p.live), p.want),
 				Hint: adoptionHint(pic, p),
 			})
 		case p.replicas() == p.members:
 			d.refuse(Refusal{
 				Code: "scale-in", Cluster: s.name,
-				Message: fmt.Sprintf("%s: StatefulSet %s has %d replicas, but the topology says %d%s",
-					s.name, p.name, p.members, p.want, ownersText(p.live.ReplicasManagers)),
-				Hint: fmt.Sprintf("write %d again; %s", p.members, pic.whyNoRemoval()),
+				Message: fmt.Sprintf("%s: StatefulSet %s has %d replicas, but the topology specifies %d%s", s.name, p.name, p.members,
+					p.want, ownersText(p.live.ReplicasManagers)),
+				Hint: fmt.Sprintf("set the replica count back to %d; %s", p.members, pic.whyNoRemoval()),
 			})
 		default:
 			d.refuse(Refusal{
 				Code: "scale-in", Cluster: s.name,
-				Message: fmt.Sprintf("%s: the volumes of %s of %s exist, but the topology says %d", s.name, replicaCount(p.members), p.name,
-					p.want),
-				Hint: fmt.Sprintf("write %d again: quorate then brings the missing replicas back first; only if the data of a replica "+
-					"was moved away for good, delete its volume claims: %s",
-					p.members, strings.Join(p.claimsFrom(p.want), ", ")),
+				Message: fmt.Sprintf("%s: StatefulSet %s has PVCs for %s, but the topology specifies %d", s.name, p.name,
+					replicaCount(p.members), p.want),
+				Hint: fmt.Sprintf("set the replica count back to %d, and quorate recreates the missing replicas first; only if their "+
+					"data was permanently moved elsewhere, delete their PVCs: %s", p.members, strings.Join(p.claimsFrom(p.want), ", ")),
 			})
 		}
 	}
@@ -47,11 +46,11 @@ func (pic *picture) whyNoRemoval() string {
 	case !pic.initialised:
 		return "replicas can be removed once the installation is finished"
 	case pic.Topology.DeclaresMembers():
-		return "to remove replicas, write " + dynamicLine + " under spec"
+		return "to remove replicas, add " + dynamicLine + " under spec"
 	case pic.canMove():
-		return "somebody else has set that number: apply it first, and lower it afterwards"
+		return "the replica count was set outside quorate: apply that count first, then lower it"
 	}
-	return "quorate does not know how a member leaves this database, and its data must be moved first"
+	return "quorate cannot decommission members of this database, and their data must be moved first"
 }
 
 // adoptionHint is the hint for a pool that somebody scaled up beyond the topology: the edit that adopts the new size, and when
@@ -68,41 +67,39 @@ func adoptionHint(pic *picture, p *pool) string {
 	}
 	claims := ""
 	if names := p.claimsFrom(p.want); len(names) > 0 {
-		claims = ", and then delete their volume claims (" + strings.Join(names, ", ") + ")"
+		claims = ", and then delete their PVCs (" + strings.Join(names, ", ") + ")"
 	}
 	if pic.canMove() {
-		return fmt.Sprintf("write `%s` for %s and apply; to remove them, lower the number again afterwards", edit, place)
+		return fmt.Sprintf("set `%s` for %s and apply; to remove the extra replicas, lower the count again afterwards", edit, place)
 	}
-	return fmt.Sprintf("to keep them, write `%s` for %s and apply; only if the new replicas never joined the database, remove them: "+
-		"kubectl --context %s -n %s scale statefulset %s --replicas=%d%s",
-		edit, place, ShellWord(s.cluster.Context), s.cluster.Namespace, p.name, p.want, claims)
+	return fmt.Sprintf("to keep the extra replicas, set `%s` for %s and apply; only if they never joined the database, remove them: "+
+		"kubectl --context %s -n %s scale statefulset %s --replicas=%d%s", edit, place, ShellWord(s.cluster.Context),
+		s.cluster.Namespace, p.name, p.want, claims)
 }
 
 // noteHistory says which replicas were lost or removed by hand: the plan brings them back.
 func noteHistory(pic *picture, d *draft, s *site) {
 	name := s.name
 	if s.emptied && !pic.Topology.RunsListMembers() {
-		d.note(name + " had replicas before and is empty now, as the records in the other clusters say: its replicas count as down and " +
-			"are brought back before anything else changes")
+		d.note("cluster " + name + " is empty, but the other clusters' state ConfigMaps show that it had replicas: they count as down " +
+			"and are recreated before any other change")
 		return
 	}
 	for _, p := range s.pools {
 		switch {
 		case p.replicas() >= p.members, p.deleted(), pic.leaves(s.region): // an evacuation, which this plan ends, keeps them away
 		case p.created < p.returns():
-			d.note(fmt.Sprintf("%s: a run that brought the replicas of %s back did not finish: the missing ones count as down and are "+
-				"brought back first", name, p.name))
+			d.note(fmt.Sprintf("%s: an earlier run did not finish recreating the replicas of StatefulSet %s: the missing replicas count "+
+				"as down and are started first", name, p.name))
 		case p.created < p.members && addsMembers(pic, p): // this is refused elsewhere
 		case p.created < p.members:
-			d.note(fmt.Sprintf("%s: the installation did not finish: %s of %s never started, but the database expects them; they count "+
-				"as down and are started first",
-				name, replicaCount(p.members-p.created), p.name))
+			d.note(fmt.Sprintf("%s: the installation did not finish: %s of StatefulSet %s never started; the database expects them, so "+
+				"they count as down and are started first", name, replicaCount(p.members-p.created), p.name))
 		case FindSet(s.state, p.name) == nil:
-			d.note(fmt.Sprintf("%s, but the volumes of %s exist: they count as down", s.missingSet(p.name), replicaCount(p.members)))
+			d.note(fmt.Sprintf("%s, but PVCs exist for %s: these replicas count as down", s.missingSet(p.name), replicaCount(p.members)))
 		default:
-			d.note(fmt.Sprintf("%s: StatefulSet %s has %s, but volumes of %d exist: someone scaled it down%s; the missing replicas count "+
-				"as down",
-				name, p.name, replicaCount(p.live.Replicas), p.members, scaledByText(*p.live)))
+			d.note(fmt.Sprintf("%s: StatefulSet %s has %s, but PVCs exist for %d: it was scaled down outside quorate%s; the missing "+
+				"replicas count as down", name, p.name, replicaCount(p.live.Replicas), p.members, scaledByText(*p.live)))
 		}
 	}
 }
@@ -119,10 +116,9 @@ func checkNotLooked(pic *picture, d *draft, s *site) {
 	}
 	d.refuse(Refusal{
 		Code: "cannot-look-elsewhere", Cluster: s.name,
-		Message: fmt.Sprintf("%s: namespace %s has no record of %s, and quorate could not find out whether another namespace has one; it "+
-			"could create a second database beside the first",
-			s.name, s.cluster.Namespace, d.plan.Deployment),
-		Hint: "let a user run the first installation who has the right to list ConfigMaps in all namespaces",
+		Message: fmt.Sprintf("%s: namespace %s has no state ConfigMap for %s, and quorate cannot check the other namespaces: installing "+
+			"could create a second database", s.name, s.cluster.Namespace, d.plan.Deployment),
+		Hint: "run the first installation with permission to list ConfigMaps in all namespaces",
 	})
 }
 
@@ -137,13 +133,11 @@ func refuseUnfinishedInit(pic *picture, d *draft, p *pool) bool {
 	}
 	d.refuse(Refusal{
 		Code: "init-unfinished", Cluster: s.name,
-		Message: fmt.Sprintf("%s: the template of %s changes, but it is not known whether run %q finished initialising the database in "+
-			"%s: it may have data",
-			s.name, p.name, run, replica),
-		Hint: fmt.Sprintf("put the former template back and apply, so that the initialisation finishes; then change the template; only "+
-			"if the log of %s shows that nothing was initialised, remove intentRun and intentReplica from database.json of ConfigMap %s "+
-			"in every cluster",
-			replica, regions.RecordName(d.plan.Deployment)),
+		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s: it is unknown whether run %q finished initialising "+
+			"the database in %s, so the volumes may hold data", s.name, p.name, run, replica),
+		Hint: fmt.Sprintf("restore the previous pod template and apply to finish the initialisation, then change the template; only "+
+			"if the log of %s shows that nothing was initialised, remove intentRun and intentReplica from database.json in ConfigMap %s "+
+			"in every cluster", replica, regions.RecordName(d.plan.Deployment)),
 	})
 	return true
 }

@@ -43,17 +43,16 @@ func issuerIn(t *regions.Topology, s *site, template map[string]any) string {
 
 func otherIssuer(pic *picture, deployment, cluster, now string) Refusal {
 	wanted := pic.Topology.Spec.TLS.Mode
-	hint := fmt.Sprintf("write tls.mode: %s; for certificates of another authority, install a deployment of another name, and move the "+
-		"data there by a backup", now)
+	hint := fmt.Sprintf("keep tls.mode: %s; to use a different CA, install a new deployment under another name and migrate the data "+
+		"with a backup", now)
 	if pic.Profile.Certificates.Optional {
-		hint = fmt.Sprintf("go by way of none, with `quorate apply` after each step, and let all clients follow: mode: %s with "+
-			"certificates: %s; mode: disabled; mode: %s with certificates: %s; then what you want now",
-			now, regions.CertificatesOptional, wanted, regions.CertificatesOptional)
+		hint = fmt.Sprintf("migrate by temporarily disabling TLS, running `quorate apply` and updating all clients after each stage: "+
+			"(1) mode: %s with certificates: %s; (2) mode: disabled; (3) mode: %s with certificates: %s; (4) your final settings", now,
+			regions.CertificatesOptional, wanted, regions.CertificatesOptional)
 	}
 	return Refusal{
 		Code: "issuer-changed", Cluster: cluster, Hint: hint,
-		Message: fmt.Sprintf("%s: the replicas of %s got their certificates by tls.mode: %s, and the topology has mode: %s: replicas "+
-			"with certificates of different authorities refuse one another",
-			cluster, deployment, now, wanted),
+		Message: fmt.Sprintf("%s: the replicas of %s have certificates from tls.mode: %s, but the topology sets mode: %s: replicas with "+
+			"certificates from different CAs reject each other", cluster, deployment, now, wanted),
 	}
 }

@@ -18,9 +18,9 @@ func refuseMovedNamespace(pic *picture, d *draft, s *site) {
 	}
 	d.refuse(Refusal{
 		Code: "dropped-namespace", Cluster: s.name,
-		Message: fmt.Sprintf("%s: the deployment runs in namespace %s, but the topology now says %s",
-			s.name, strings.Join(elsewhere, ", "), s.cluster.Namespace),
-		Hint: "put the old namespace back; quorate cannot move a database to another namespace",
+		Message: fmt.Sprintf("%s: the deployment runs in namespace %s, but the topology now specifies %s", s.name,
+			strings.Join(elsewhere, ", "), s.cluster.Namespace),
+		Hint: "restore the previous namespace in the topology; quorate cannot move a database to another namespace",
 	})
 }
 
@@ -40,9 +40,9 @@ func refuseMovedZone(pic *picture, d *draft, s *site) {
 	}
 	d.refuse(Refusal{
 		Code: "zone-changed", Cluster: s.name,
-		Message: fmt.Sprintf("%s: the replicas of %s know each other by their names in zone %s, but the topology now says %s",
-			s.name, d.plan.Deployment, recorded, wanted),
-		Hint: "put the old zone back; during the update, half of the replicas would have names that no server answers",
+		Message: fmt.Sprintf("%s: the replicas of %s address each other in DNS zone %s, but the topology now specifies %s", s.name,
+			d.plan.Deployment, recorded, wanted),
+		Hint: "restore the previous DNS zone in the topology; during the update, the DNS names of some replicas would not resolve",
 	})
 }
 
@@ -55,9 +55,9 @@ func refuseMovedLocality(pic *picture, d *draft, s *site, sets []string) {
 	}
 	d.refuse(Refusal{
 		Code: "locality-changed", Cluster: s.name,
-		Message: fmt.Sprintf("%s: %s was installed with locality.zone %s (StatefulSet %s), but the topology now says %s: this changes "+
-			"the names of the pods, so a second set of replicas with empty volumes would start beside the first",
-			s.name, d.plan.Deployment, former, strings.Join(sets, ", "), wanted),
+		Message: fmt.Sprintf("%s: %s was installed with locality.zone %s (StatefulSet %s), but the topology now specifies %s: this "+
+			"changes the pod names, so a second set of replicas would start with empty volumes", s.name, d.plan.Deployment, former,
+			strings.Join(sets, ", "), wanted),
 		Hint: "set locality.zone back to " + former + "; it can only be chosen before the first installation",
 	})
 }
@@ -99,14 +99,14 @@ func refuseNeighbours(pic *picture, d *draft, s *site) {
 		}
 		shared := "namespace " + n.Namespace
 		if sameZone {
-			shared = "zone " + n.Zone
+			shared = "DNS zone " + n.Zone
 		}
 		d.refuse(Refusal{
 			Code: "other-deployment", Cluster: s.name,
-			Message: fmt.Sprintf("%s: deployment %q (namespace %s) already has %s, and %q was never installed there",
-				s.name, n.Deployment, n.Namespace, shared, d.plan.Deployment),
-			Hint: "if you have renamed the deployment, put the old metadata.name back; a second deployment " +
-				"needs its own namespace and zone",
+			Message: fmt.Sprintf("%s: cannot install %q: deployment %q (namespace %s) already uses %s", s.name, d.plan.Deployment,
+				n.Deployment, n.Namespace, shared),
+			Hint: "if you renamed the deployment, restore the previous metadata.name; a second deployment needs its own namespace " +
+				"and DNS zone",
 		})
 	}
 }

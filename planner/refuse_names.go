@@ -30,7 +30,7 @@ func (n Namesakes) String() string {
 		}
 		names = append(names, id.String())
 	}
-	return fmt.Sprintf("%s share the name %s", enumerate(names), regions.InLine(n.Name))
+	return fmt.Sprintf("%s advertise the same hostname %s", enumerate(names), regions.InLine(n.Name))
 }
 
 // advertised has the addresses at which the others look for a replica, if the user's own manifests say so.
@@ -66,7 +66,7 @@ func refuseSharedNames(pic *picture, d *draft) {
 		first := refused[0].Replicas[slices.IndexFunc(refused[0].Replicas, func(id regions.ReplicaID) bool { return added[id] })]
 		d.refuse(Refusal{
 			Code: codeSharedNames, Cluster: first.Cluster, Hint: uniqueNames(pic.Topology, first),
-			Message: sharedText(refused) + ", under which they advertise themselves to one another: the others would reach the wrong one",
+			Message: sharedText(refused) + ": peers would connect to the wrong replica",
 		})
 	}
 	if len(noted) > 0 {
@@ -96,14 +96,13 @@ func SharedNamesWarning(all []Namesakes) string {
 	if len(all) == 0 {
 		return ""
 	}
-	return sharedText(all) + ", under which they advertise themselves to one another, so that the others may reach the wrong one; no " +
-		"replica that would share a name can be added"
+	return sharedText(all) + ", so peers may connect to the wrong replica; replicas with a duplicate hostname cannot be added"
 }
 
 func sharedText(all []Namesakes) string {
 	text := all[0].String()
 	if more := len(all) - 1; more > 0 {
-		text += fmt.Sprintf(" (and so it is with %s)", count(more, "more name"))
+		text += fmt.Sprintf(" (and %s)", count(more, "more duplicate hostname"))
 	}
 	return text
 }
@@ -111,12 +110,12 @@ func sharedText(all []Namesakes) string {
 // uniqueNames says what to write instead.
 func uniqueNames(t *regions.Topology, id regions.ReplicaID) string {
 	if t.Spec.Profile != "generic" {
-		return "`quorate adopt --into` writes a topology with which those that run get their names in the zone first"
+		return "use `quorate adopt --into` to generate a topology that first gives the running replicas unique names in the DNS zone"
 	}
 	zone := t.Spec.DNS.Zone
-	hint := fmt.Sprintf("have every replica advertise its name in the zone, those that run already too, such as %s.%s.%s: write "+
-		"$(POD_NAME).$(CLUSTER).%s in the manifests of spec.base, and set the variable CLUSTER in a patch of each cluster (patches)",
-		id.Pod(), id.Cluster, zone, zone)
+	hint := fmt.Sprintf("make every replica, including those already running, advertise its name in the DNS zone, such as %s.%s.%s: use "+
+		"$(POD_NAME).$(CLUSTER).%s in the manifests of spec.base, and set the CLUSTER variable in each cluster's patches", id.Pod(),
+		id.Cluster, zone, zone)
 	if t.Spec.Advertised != "" {
 		hint += "; then remove spec.advertised"
 	}

@@ -36,7 +36,7 @@ func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 	}
 	refusal := Refusal{
 		Code: "rejected", Cluster: s.name,
-		Message: fmt.Sprintf("%s: the API server refuses %s: %s", s.name, o.Ref, o.Rejected),
+		Message: fmt.Sprintf("%s: the API server rejects %s: %s", s.name, o.Ref, o.Rejected),
 		Hint:    refusedHint(s.cluster, o),
 	}
 	onlyImmutable := refusal.Hint == ""
@@ -51,10 +51,9 @@ func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 		for _, f := range fields {
 			texts = append(texts, f.String())
 		}
-		refusal.Message = fmt.Sprintf("%s: %s: Kubernetes does not allow a change of %s once the object exists: %s",
-			s.name, o.Ref, fieldsText(fields), strings.Join(texts, "; "))
+		refusal.Message = fmt.Sprintf("%s: %s: %s immutable: %s", s.name, o.Ref, fieldsText(fields), strings.Join(texts, "; "))
 	}
-	refusal.Hint = cmp.Or(refusal.Hint, "correct the object in the topology or in the base; nothing was changed")
+	refusal.Hint = cmp.Or(refusal.Hint, "correct the object in the topology or in your manifests; nothing was changed")
 	d.refuse(refusal)
 }
 
@@ -74,7 +73,7 @@ func recreateHint(pic *picture, s *site, ref regions.ObjectRef) string {
 			commands = append(commands, kubectl+"pvc "+strings.Join(claims, " "))
 		}
 	}
-	return "; or, since there is no database yet, delete the StatefulSet and its volumes, and apply creates them again: " +
+	return "; or, since there is no database yet, delete the StatefulSet and its PVCs so that apply recreates them: " +
 		strings.Join(commands, "; ")
 }
 
@@ -84,20 +83,20 @@ func refusedHint(c regions.Cluster, o regions.ObjectState) string {
 	if !o.Ref.Is("Service") || !strings.Contains(o.Rejected, "failed to allocate IP") {
 		return regions.OneLine(RejectionHint(o.Rejected))
 	}
-	return fmt.Sprintf("give %s another fixed address (for the name server: dnsServers in the topology): a free one at the low end of the "+
-		"cluster's Service range, which Kubernetes does not give out by itself; to see those in use: kubectl --context %s get services "+
-		"--all-namespaces", o.Ref, ShellWord(c.Context))
+	return fmt.Sprintf("give %s a different static IP address (for the DNS server: dnsServers in the topology); choose a free address "+
+		"at the low end of the cluster's Service range, which Kubernetes does not allocate automatically; to list the addresses in use: "+
+		"kubectl --context %s get services --all-namespaces", o.Ref, ShellWord(c.Context))
 }
 
 // jobHint says what to do about the changed pod template of a Job that exists.
-const jobHint = "a Job's pod template cannot change; put the old one back, or give the Job another name: then it runs again, and the old " +
-	"one is deleted"
+const jobHint = "a Job's pod template is immutable; restore the previous template, or rename the Job: the new Job then runs, and the " +
+	"old Job is deleted"
 
 func fieldsText(fields []FieldChange) string {
 	if len(fields) == 1 {
-		return "this field"
+		return "this field is"
 	}
-	return "these fields"
+	return "these fields are"
 }
 
 // immutableFields returns the changed fields that can never change, going by the API server's answer. It returns none if the
@@ -130,13 +129,12 @@ func (e fieldError) covers(path string) bool {
 func immutableHint(c regions.Cluster, ref regions.ObjectRef) string {
 	switch {
 	case ref.Is("StatefulSet"):
-		return "put the old value back; only the size and the class of its volumes can change, once there is a database"
+		return "restore the previous value; after installation, only the volume size and StorageClass can be changed"
 	case ref.Is("Job"):
 		return jobHint
 	case hasData(ref):
-		return "put the old value back"
+		return "restore the previous value"
 	}
-	return fmt.Sprintf("put the old value back; or, if %s can be away for a moment, delete it, and apply creates it again: kubectl "+
-		"--context %s -n %s delete %s %s",
-		ref, ShellWord(c.Context), ref.Namespace, strings.ToLower(ref.Kind), ref.Name)
+	return fmt.Sprintf("restore the previous value; or, if %s can be briefly unavailable, delete it so that apply recreates it: kubectl "+
+		"--context %s -n %s delete %s %s", ref, ShellWord(c.Context), ref.Namespace, strings.ToLower(ref.Kind), ref.Name)
 }

@@ -28,24 +28,23 @@ func refuseChangedSecurity(pic *picture, d *draft, s *site) {
 
 func securityChanged(pic *picture, deployment, cluster string) Refusal {
 	mode := pic.Topology.Spec.TLS.Mode
-	now, hint := "run without certificates, but the topology asks for them",
-		"write tls: {mode: disabled}; to get certificates, install a deployment of another name, and move the data there by a backup"
+	now, hint := "run without TLS, but the topology enables it",
+		"set tls: {mode: disabled}; to enable TLS, install a new deployment under another name and migrate the data with a backup"
 	if !pic.Topology.Secure() {
-		now, hint = "know one another by certificates, but the topology turns these off", "write tls: {mode: "+regions.TLSBuiltin+"}"
+		now, hint = "use TLS, but the topology disables it", "set tls: {mode: "+regions.TLSBuiltin+"}"
 	}
 	if pic.Profile.Certificates.Optional {
 		given := mode
 		if !pic.Topology.Secure() {
 			given = regions.TLSBuiltin
 		}
-		hint = fmt.Sprintf("go by way of both: write tls: {mode: %s, certificates: %s}, run `quorate apply`, and let all clients follow; "+
-			"then write what you want now", given, regions.CertificatesOptional)
+		hint = fmt.Sprintf("migrate in two stages: set tls: {mode: %s, certificates: %s}, run `quorate apply` and update all clients; "+
+			"then apply your final settings", given, regions.CertificatesOptional)
 	}
 	return Refusal{
 		Code: "security-changed", Cluster: cluster, Hint: hint,
-		Message: fmt.Sprintf("%s: the replicas of %s %s (spec.tls.mode: %s): replicas with and without cannot talk to each other, so "+
-			"they cannot be updated one at a time",
-			cluster, deployment, now, mode),
+		Message: fmt.Sprintf("%s: the replicas of %s %s (spec.tls.mode: %s): replicas with and without TLS cannot communicate, so a "+
+			"rolling update is impossible", cluster, deployment, now, mode),
 	}
 }
 

@@ -16,12 +16,13 @@ func refuseHalfRenamed(pic *picture, d *draft) {
 	switch {
 	case len(left) == 0 || !grows(pic) || len(d.plan.Refusals) > 0:
 	case pic.incomplete():
-		d.refuseAway(pic.away(), "", "replicas join only once all that run have their names in the zone, and "+d.plan.whyAway())
+		d.refuseAway(pic.away(), "", "new replicas can join only after all running replicas use their names in the DNS zone, but "+
+			d.plan.whyAway())
 	default:
 		d.refuse(Refusal{
 			Code: "not-spread", Cluster: left[0].Cluster,
-			Message: joinIDs(left) + " cannot be restarted with a name in the zone now, and no replica joins before that",
-			Hint:    "see to what the plan puts off, then run the same command again",
+			Message: joinIDs(left) + " cannot be restarted now to use a name in the DNS zone, and no new replica can join until then",
+			Hint:    "resolve the cause of the deferred steps, then re-run the command",
 		})
 	}
 }
@@ -47,10 +48,10 @@ func refuseFormerNames(pic *picture, d *draft) {
 		if at := slices.IndexFunc(pic.sites, shares); at >= 0 {
 			d.refuse(Refusal{
 				Code: codeSharedNames, Cluster: p.site.name,
-				Message: fmt.Sprintf("%s would get the name %s, which does not lead to it from the replicas in %s", p.id(0),
+				Message: fmt.Sprintf("%s would advertise hostname %s, which does not resolve to it from the replicas in %s", p.id(0),
 					regions.InLine(name), pic.sites[at].name),
-				Hint: "apply the topology with which the database has spread (spread: " + regions.SpreadEnabled + "); to go back to one " +
-					"cluster, take the others out of that one first",
+				Hint: "apply the multi-region topology (spread: " + regions.SpreadEnabled + "); to return to a single cluster, first " +
+					"remove the other clusters from that topology",
 			})
 			return
 		}

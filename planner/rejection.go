@@ -46,7 +46,7 @@ func RejectsImmutableField(reason string) bool {
 // RejectionHint returns the next step for an object that an API server rejected with this message. It is empty if the message is
 // not a rejection of the object's content, or names only immutable fields.
 func RejectionHint(reason string) string {
-	const source = " in the topology's patches or in the base"
+	const source = " in the topology's patches or in your manifests"
 	schema := regexp.MustCompile(`failed to create typed patch object \(.*?\): (?:errors:\s+)?\.(\S+): (.*)`).FindStringSubmatch(reason)
 	switch {
 	case deniedByAdmission(reason):
@@ -70,5 +70,5 @@ func RejectionHint(reason string) string {
 	if len(fields) == 0 {
 		return ""
 	}
-	return "correct " + enumerate(fields) + " in the topology or in the base"
+	return "correct " + enumerate(fields) + " in the topology or in your manifests"
 }

@@ -38,19 +38,19 @@ func handBack(pic *picture, d *draft, p *pool) {
 		})
 		return
 	case p.released():
-		d.note(fmt.Sprintf("%s: the partition of %s is already released", name, p.name))
+		d.note(fmt.Sprintf("%s: the partition of StatefulSet %s is already released", name, p.name))
 		return
 	case p.atRisk():
 		ids := s.atRisk()
 		d.refuse(Refusal{
 			Code: codeDiskGoes, Cluster: name, Hint: wayOn(pic, s, ids),
-			Message: s.goingText(ids) + "; after the release its controller restarts pods whenever someone changes the template",
+			Message: s.goingText(ids) + "; after a release, Kubernetes would restart these pods whenever the pod template changes",
 		})
 		return
 	case pending(p) != "":
 		d.refuse(Refusal{
 			Code: "update-pending", Cluster: name,
-			Message: fmt.Sprintf("%s: %s: after the release its controller would restart pods at once, even if other replicas are down",
+			Message: fmt.Sprintf("%s: %s: releasing the partition would restart pods immediately, even if other replicas are down",
 				name, pending(p)),
 			Hint: "finish the update first: quorate apply",
 		})
@@ -58,8 +58,8 @@ func handBack(pic *picture, d *draft, p *pool) {
 	}
 	d.link(Step{
 		ID: name + "/release/" + p.name, Kind: KindPartition, Cluster: name, Region: s.region,
-		Summary: fmt.Sprintf("release %s/%s (partition %d → 0)", name, p.name, p.live.Partition),
-		Why:     "from then on its controller restarts pods by itself when someone changes the template",
+		Summary: fmt.Sprintf("Release the partition of StatefulSet %s/%s (%d → 0)", name, p.name, p.live.Partition),
+		Why:     "Kubernetes then restarts pods automatically when the pod template changes",
 		Payload: Payload{Pool: p.name, Partition: new(int), Release: true},
 	})
 }
@@ -68,7 +68,7 @@ func handBack(pic *picture, d *draft, p *pool) {
 func pending(p *pool) string {
 	s := p.site
 	if p.live.ObservedGeneration < p.live.Generation {
-		return fmt.Sprintf("the controller has not processed the newest StatefulSet %s yet", p.name)
+		return fmt.Sprintf("the controller has not processed the latest change to StatefulSet %s yet", p.name)
 	}
 	return Pending(s.state, *p.live)
 }
@@ -76,12 +76,12 @@ func pending(p *pool) string {
 // Pending says which replica of a StatefulSet does not run its newest template. It is empty if all do.
 func Pending(state regions.ClusterState, set regions.StatefulSetState) string {
 	if set.CurrentRevision != set.UpdateRevision {
-		return fmt.Sprintf("an update of StatefulSet %s is not finished", set.Name)
+		return fmt.Sprintf("an update of StatefulSet %s is in progress", set.Name)
 	}
 	for ordinal := range set.Replicas {
 		id := regions.ReplicaID{Cluster: state.Cluster, Pool: set.Name, Ordinal: ordinal}
 		if pod := FindPod(state, id); pod != nil && pod.Revision != set.UpdateRevision {
-			return fmt.Sprintf("%s does not run the newest template", id.Pod())
+			return fmt.Sprintf("pod %s does not run the latest pod template", id.Pod())
 		}
 	}
 	return ""
@@ -94,13 +94,13 @@ func holdAgain(_ *picture, d *draft, p *pool) {
 	}
 	s, held := p.site, p.live.Replicas
 	if slices.Contains(p.live.PartitionManagers, RolloutManager) && p.live.Partition >= held {
-		d.note(fmt.Sprintf("%s: the partition of %s is already held", s.name, p.name))
+		d.note(fmt.Sprintf("%s: the partition of StatefulSet %s is already pinned", s.name, p.name))
 		return
 	}
 	d.link(Step{
 		ID: s.name + "/hold/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
-		Summary: fmt.Sprintf("hold %s/%s again (partition %d → %d)", s.name, p.name, p.live.Partition, held),
-		Why:     "from then on pods do not restart when someone changes the template",
+		Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s again (%d → %d)", s.name, p.name, p.live.Partition, held),
+		Why:     "prevents pod template changes from restarting pods automatically",
 		Payload: Payload{Pool: p.name, Partition: &held, TakeBack: true},
 	})
 }

@@ -19,17 +19,17 @@ func remake(pic *picture, d *draft) {
 		s := p.site
 		step := Step{
 			ID: s.name + "/remake/" + p.name, Kind: KindRemake, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("delete StatefulSet %s of %s around its pods, and make it anew", p.name, s.name),
-			Why:     "its volume templates cannot change otherwise; the pods run on, and none restarts",
+			Summary: fmt.Sprintf("Recreate StatefulSet %s/%s (pods keep running)", s.name, p.name),
+			Why:     "volumeClaimTemplates are immutable; no pod restarts",
 			Payload: Payload{Pool: p.name, NewDisks: pic.NewDisks},
 		}
 		if slices.ContainsFunc(d.plan.Held, func(h Held) bool { return h.Cluster == s.name }) {
-			d.putOff(step, "its replicas have to be restarted first")
+			d.putOff(step, "the StatefulSet's pods must be restarted first")
 			continue
 		}
 		if id, stuck := stuckTerminating(d, p); stuck {
 			d.putOffUntil(step, "a new StatefulSet cannot adopt a terminating pod",
-				"pod "+id.String()+" is gone (its node must recover or be deleted)")
+				"pod "+id.String()+" has terminated (its node must recover or be deleted)")
 			continue
 		}
 		if checkGitOps(pic, d, p, step) {
@@ -59,15 +59,15 @@ func refuseRemake(pic *picture, d *draft, p *pool) {
 	cannot := func(why, hint string) {
 		d.refuse(Refusal{
 			Code: "cannot-remake", Cluster: s.name, Hint: hint,
-			Message: fmt.Sprintf("%s: StatefulSet %s has to be deleted around its pods and made anew, but %s", s.name, p.name, why),
+			Message: fmt.Sprintf("%s: StatefulSet %s must be recreated without deleting its pods, but %s", s.name, p.name, why),
 		})
 	}
 	if textAt(s.desiredSet(p.name), "spec.persistentVolumeClaimRetentionPolicy.whenDeleted") == "Delete" {
-		cannot("its volume claims are set to go with it", "set persistentVolumeClaimRetentionPolicy.whenDeleted to Retain")
+		cannot("its retention policy would delete its PVCs", "set persistentVolumeClaimRetentionPolicy.whenDeleted to Retain")
 	}
 	if fields := p.foreignFields(*set); len(fields) > 0 {
-		cannot("its pod template has fields of others, without which the replicas would restart: "+enumerate(fields),
-			"add them to the topology with the values that they have, by spec.patches; or take them out first"+p.annotationsPatch())
+		cannot("its pod template has fields set by other field managers, and dropping them would restart the replicas: "+enumerate(fields),
+			"add these fields with their current values to spec.patches, or remove them from the StatefulSet first"+p.annotationsPatch())
 	}
 }
 
@@ -104,7 +104,7 @@ func (p *pool) annotationsPatch() string {
 	}
 	patch := inSet(map[string]any{"metadata": map[string]any{"annotations": others}})
 	patch["apiVersion"], patch["kind"], patch["metadata"] = "apps/v1", "StatefulSet", map[string]any{"name": p.name}
-	return fmt.Sprintf("; for the annotations, write under cluster %s: patches: [{patch: '%s'}]", p.site.name,
+	return fmt.Sprintf("; to keep the annotations, add under cluster %s: patches: [{patch: '%s'}]", p.site.name,
 		regions.OneLine(strings.ReplaceAll(compactJSON(patch), "'", "''")))
 }
 
@@ -122,27 +122,27 @@ func hasDefault(field string) bool {
 // says instead what a StatefulSet has to wait for before it is made anew.
 func RunningTemplate(state regions.ClusterState, set regions.StatefulSetState) (template map[string]any, waitsFor string) {
 	if set.ObservedGeneration < set.Generation {
-		return nil, fmt.Sprintf("the StatefulSet controller of %s to process the newest %s", state.Cluster, set.Name)
+		return nil, fmt.Sprintf("the controller in %s to process the latest change to StatefulSet %s", state.Cluster, set.Name)
 	}
 	pods := slices.DeleteFunc(slices.Clone(state.Pods), func(p regions.PodState) bool { return p.ID.Pool != set.Name })
 	revision := set.UpdateRevision
 	for i, pod := range pods {
 		switch {
 		case pod.Terminating || pod.ID.Ordinal >= set.Replicas:
-			return nil, "the pod of " + pod.ID.String() + " to end"
+			return nil, "pod " + pod.ID.String() + " to terminate"
 		case pod.Loose != nil:
-			return nil, pod.ID.String() + " to belong to its StatefulSet"
+			return nil, "pod " + pod.ID.String() + " to be adopted by its StatefulSet"
 		case i > 0 && pod.Revision != revision:
-			return nil, fmt.Sprintf("all pods of %s in %s to run the same template", set.Name, state.Cluster)
+			return nil, fmt.Sprintf("all pods of StatefulSet %s in %s to run the same pod template", set.Name, state.Cluster)
 		}
 		revision = pod.Revision
 	}
 	at := slices.IndexFunc(set.Revisions, func(r regions.Revision) bool { return r.Name == revision && r.Template != nil })
 	switch {
 	case len(pods) < set.Replicas:
-		return nil, fmt.Sprintf("all pods of %s in %s to exist", set.Name, state.Cluster)
+		return nil, fmt.Sprintf("all pods of StatefulSet %s in %s to exist", set.Name, state.Cluster)
 	case at < 0:
-		return nil, fmt.Sprintf("ControllerRevision %s of %s", regions.InLine(revision), state.Cluster)
+		return nil, fmt.Sprintf("ControllerRevision %s in %s", regions.InLine(revision), state.Cluster)
 	}
 	return plainTemplate(set.Revisions[at].Template), ""
 }

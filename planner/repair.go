@@ -31,8 +31,8 @@ func repair(pic *picture, d *draft) {
 	}
 	checkHealth(pic, d, "before")
 	if unverified != "" && (repaired > 0 || canCheck(pic)) {
-		d.note("run " + unverified + " ended before it had checked the database after its changes: this is done now, before a healthy " +
-			"replica is taken down")
+		d.note("run " + unverified + " stopped before its final health check; this plan performs that check before restarting any " +
+			"healthy replica")
 	}
 	if repaired > 0 || unverified != "" {
 		soak(d, "before", soakTime(pic, updatedBefore(pic, unverified)+due.updatedByRepair()-1))
@@ -80,11 +80,11 @@ func replicasChange(pic *picture) bool {
 // repairReplica repairs one replica that is down. It touches no healthy one, so it does not wait for the database's health,
 // which could not be good anyway while another replica is down.
 func repairReplica(d *draft, r stuckReplica) {
-	const free = "it is down, so restarting it costs nothing"
+	const free = "the replica is already down, so a restart does not reduce availability"
 	p, id := r.pool, r.id()
 	switch {
 	case r.inPlace:
-		replace(d, r.replica, "it is down, and comes back with its former template")
+		replace(d, r.replica, "the replica is down; it restarts with its previous pod template")
 	case p.live.Parallel:
 		d.lowered[p] = true
 		d.disrupt(updateStep(r.replica, free))
@@ -95,8 +95,8 @@ func repairReplica(d *draft, r stuckReplica) {
 		d.lowered[p] = true
 		d.link(Step{
 			ID: id.Cluster + "/lower/" + id.Pod(), Kind: KindPartition, Cluster: id.Cluster, Region: p.site.region,
-			Summary: "let " + id.String() + " take the new template", Why: "it is down, and all replicas with higher numbers already " +
-				"have the new template",
+			Summary: "Lower the partition so that " + id.String() + " gets the new pod template",
+			Why:     "the replica is down, and all replicas with higher ordinals are already updated",
 			Payload: Payload{Pool: p.name, Partition: &partition},
 		})
 		replace(d, r.replica, free)
@@ -109,7 +109,7 @@ func replace(d *draft, r replica, why string) {
 	targets := []regions.ReplicaID{id}
 	d.disrupt(Step{
 		ID: id.Cluster + "/replace/" + id.Pod(), Kind: KindReplace, Cluster: id.Cluster, Region: r.pool.site.region,
-		Summary: "replace " + id.String(), Why: why, Disrupts: targets,
+		Summary: "Recreate pod " + id.String(), Why: why, Disrupts: targets,
 		Payload: Payload{Pool: r.pool.name, Targets: targets, Condition: ConditionReady},
 	})
 }
@@ -129,8 +129,8 @@ func waitForOthers(pic *picture, d *draft) int {
 		return 0
 	}
 	d.link(Step{
-		ID: "recovered", Kind: KindWait, Summary: "wait until " + joinIDs(others) + areBack(others),
-		Why:     "no replica is taken down while another one is down",
+		ID: "recovered", Kind: KindWait, Summary: "Wait for " + joinIDs(others) + " to become ready",
+		Why:     "no replica is restarted while another replica is down",
 		Payload: Payload{Condition: ConditionReady, Targets: others},
 	})
 	d.recovered(others...)
@@ -182,13 +182,13 @@ func (pic *picture) begun(p *pool) int {
 func bringBackReason(pic *picture, r replica) (what, why string) {
 	switch {
 	case r.ordinal >= r.pool.members:
-		return "start", "its StatefulSet was made for it, and the run ended before it was started"
+		return "Start", "an earlier run created the StatefulSet but stopped before starting this replica"
 	case r.pool.site.emptied, r.ordinal >= r.pool.created && r.ordinal < r.pool.returns():
-		return "bring back", "the records in the other clusters say that " + r.pool.site.name + " was there before"
+		return "Recover", "the other clusters' state ConfigMaps show that " + r.pool.site.name + " had replicas"
 	case r.ordinal >= r.pool.created && addsMembers(pic, r.pool):
-		return "start", "the topology adds it"
+		return "Start", "added in the topology"
 	case r.ordinal >= r.pool.created:
-		return "start", "the database has expected it as a member since its first start"
+		return "Start", "the replica is an initial member of the database, but never started"
 	}
-	return "bring back", "its volume exists, so it was there before"
+	return "Recover", "the replica's PVC exists, but its pod is missing"
 }

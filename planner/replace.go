@@ -52,15 +52,15 @@ func (r replacement) plan(d *draft) {
 	}
 	if r.earlier != nil && r.earlier.Ended {
 		if !r.among {
-			d.note(r.id().String() + " is replaced already, and this run only checks it: to replace it once more, run the same command " +
-				"again afterwards")
+			d.note(r.id().String() + " was already replaced, so this run only verifies it; to replace it again, re-run the command " +
+				"afterwards")
 		}
-		d.link(r.step(KindWait, "back", "wait until "+r.id().String()+" is ready", ConditionReady))
+		d.link(r.step(KindWait, "back", "Wait for "+r.id().String()+" to become ready", ConditionReady))
 		r.check(d)
 		return
 	}
 	if r.earlier != nil && !r.startsOver() {
-		d.note("an earlier `quorate replace " + r.id().String() + "` goes on")
+		d.note("resuming an interrupted `quorate replace " + r.id().String() + "`")
 	} else {
 		r.giveUp(d)
 	}
@@ -116,25 +116,26 @@ func (r replacement) step(kind Kind, name, summary string, until Condition) Step
 
 // giveUp puts on record what has to go.
 func (r replacement) giveUp(d *draft) {
-	step := r.step(KindGiveUp, "give-up", "give up the member and the disk of "+r.id().String(), "")
+	step := r.step(KindGiveUp, "give-up", "Mark the member and volume of "+r.id().String()+" for replacement", "")
 	step.Why, step.Payload.KeepsDisk = regions.LostDisk(r.state(), r.id()), r.keepsDisk()
 	if c := findCorruption(r.picture); c != nil {
 		step.Why = c.Summary()
 	}
 	switch {
 	case r.hasNewDisk():
-		step.Summary, step.Why = "give up the former member of "+r.id().String(), "it has a new disk already"
+		step.Summary, step.Why = "Mark the old member of "+r.id().String()+" for removal", "the replica already has a new volume"
 	case r.keepsDisk():
-		step.Summary, step.Why = "give up the member of "+r.id().String(), "its disk stays, and has to be empty: --leave-claims"
+		step.Summary, step.Why = "Mark the member of "+r.id().String()+" for replacement",
+			"its PVC is reused and must be empty (--keep-pvc-names)"
 	case r.takesDown() && r.among:
-		if step.Why = "its volume is not as the topology says"; !r.follows {
+		if step.Why = "its volume size or StorageClass differs from the topology"; !r.follows {
 			r.awaitWhole(d, "before") // an earlier run may have died while the data of another replica was on its way
 			if done := replacedBefore(r.picture); done > 0 && r.earlier == nil {
 				soak(d, r.stepID("before"), soakTime(r.picture, done-1))
 			}
 		}
 	case r.takesDown():
-		step.Why = "you named it, although it serves"
+		step.Why = "replacement was requested, although the replica is ready"
 		checkHealth(r.picture, d, "before")
 	}
 	d.link(step)
@@ -151,13 +152,13 @@ func (r replacement) first(d *draft, step Step) {
 }
 
 func (r replacement) diskStep(until Condition) Step {
-	step := r.step(KindDisk, "disk", "give "+r.id().String()+" an empty disk", until)
-	step.Why = "its former one is kept: see `quorate volumes`"
+	step := r.step(KindDisk, "disk", "Replace the volume of "+r.id().String()+" with an empty volume", until)
+	step.Why = "the old volume is retained; see `quorate volumes`"
 	return step
 }
 
 func (r replacement) removeStep() Step {
-	return r.step(KindRemove, "remove", "take the former member of "+r.id().String()+" out of the database", "")
+	return r.step(KindRemove, "remove", "Decommission the old member of "+r.id().String(), "")
 }
 
 // rejoin replaces the member of a database with a list: the former one goes first, since both have the same address. No pod may start
@@ -180,8 +181,8 @@ func (r replacement) rejoin(d *draft) {
 	if !r.keepsDisk() {
 		d.link(r.diskStep(""))
 	}
-	step := joinStep(r.replica, "as a new member, which follows without a vote until it has caught up")
-	step.Summary, step.Payload.Replaces = "add "+r.id().String()+" again", true
+	step := joinStep(r.replica, "joins as a non-voting learner until it has caught up")
+	step.Summary, step.Payload.Replaces = "Add "+r.id().String()+" as a new member", true
 	join(r.picture, d, step)
 }
 
@@ -193,12 +194,12 @@ func (r replacement) renew(d *draft) {
 	}
 	d.recovered(r.id())
 	if !r.Profile.Members.CanRemove() {
-		d.note("quorate does not know how this database is told that a member is gone: if it has to be, do so afterwards")
+		d.note("quorate cannot decommission members of this database: if the old member must be removed, remove it manually afterwards")
 		return
 	}
 	step := r.removeStep()
 	step.Payload.MovesData = r.Profile.Members.List.Holds != ""
-	step.Why, step.Exposure = "its data is copied from the others, which may take hours", d.exposureBetween()
+	step.Why, step.Exposure = "its data is re-replicated from the other replicas, which can take hours", d.exposureBetween()
 	d.link(step)
 }
 
@@ -206,14 +207,15 @@ func (r replacement) renew(d *draft) {
 func (r replacement) check(d *draft) {
 	d.recovered(r.id())
 	if down := (calm{}).down(r.picture, d); len(down) > 0 {
-		d.note("the database is not whole afterwards, since other replicas are down: " + enumerate(down) + "; see `quorate status`")
+		d.note("the database will still be degraded afterwards, because other replicas are down: " + enumerate(down) + "; see `quorate " +
+			"status`")
 		return
 	}
 	if r.awaitWhole(d, "replaced") {
 		return
 	}
-	d.note(fmt.Sprintf("quorate does not know how to ask this database whether the data of %s is whole: make sure of that before the "+
-		"next replica is replaced", r.id()))
+	d.note(fmt.Sprintf("quorate has no replication check for this database: verify that %s has all its data before you replace another "+
+		"replica", r.id()))
 }
 
 // awaitWhole checks the database's health with the patience that copying a disk takes. It returns false if the profile cannot.

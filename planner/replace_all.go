@@ -26,7 +26,7 @@ func replaceAll(pic *picture, d *draft) {
 		}
 	}
 	if len(due) == 0 {
-		d.note("every volume has the size and the class that the topology says")
+		d.note("all volumes already have the size and StorageClass specified in the topology")
 		return
 	}
 	listsFirst(pic, d)
@@ -80,13 +80,14 @@ func replacedBefore(pic *picture) int {
 func refuseFormerTemplates(pic *picture, d *draft, _ []replacement) {
 	for _, p := range pic.pools() {
 		if p.want > 0 && (p.otherVolumes() || FindSet(p.site.state, p.name) == nil) {
-			hint := "have it made anew first: quorate apply"
+			hint := "recreate the StatefulSet first: quorate apply"
 			if p.otherVolumes() { // one that is missing gets the volumes of the topology anyway
-				hint += " --new-disks"
+				hint += " --new-volumes-only"
 			}
 			d.refuse(Refusal{
 				Code: "former-volumes", Cluster: p.site.name, Hint: hint,
-				Message: fmt.Sprintf("%s: no StatefulSet %s would make the volumes that the topology says", p.site.name, p.name),
+				Message: fmt.Sprintf("%s: StatefulSet %s is missing, or its volumeClaimTemplates do not match the topology",
+					p.site.name, p.name),
 			})
 		}
 	}
@@ -96,8 +97,8 @@ func refuseFormerTemplates(pic *picture, d *draft, _ []replacement) {
 func refuseUnchecked(pic *picture, d *draft, due []replacement) {
 	if len(due) > 1 && pic.Profile.Hooks.Gate == nil {
 		d.refuse(Refusal{
-			Code: "no-gate", Message: "quorate does not know how to ask this database whether a replica has its data again",
-			Hint: "replace one after the other, and make sure of that in between: quorate replace " + due[0].id().String(),
+			Code: "no-gate", Message: "cannot replace all replicas in one run: quorate has no replication check for this database",
+			Hint: "replace the replicas one at a time, and verify replication after each: quorate replace " + due[0].id().String(),
 		})
 	}
 }
@@ -123,8 +124,8 @@ func refuseEach(pic *picture, d *draft, due []replacement) {
 	})
 	if len(others) > 0 {
 		d.refuse(Refusal{
-			Code: "replicas-down", Cluster: others[0].Cluster, Hint: "bring them back first: see `quorate status`",
-			Message: "one disk after the other goes only while the database is whole, and these replicas are down: " + joinIDs(others),
+			Code: "replicas-down", Cluster: others[0].Cluster, Hint: "recover these replicas first; see `quorate status`",
+			Message: "replacing all volumes requires a fully healthy database, but these replicas are down: " + joinIDs(others),
 		})
 	}
 }
@@ -137,8 +138,8 @@ func refuseNoNewDisks(pic *picture, d *draft, due []replacement) {
 	for _, r := range due {
 		if used, size := r.used(), r.newSize(); size > 0 && used > size {
 			d.refuse(Refusal{
-				Code: "no-room", Cluster: r.id().Cluster, Hint: "write a larger size",
-				Message: fmt.Sprintf("%s has %s of data, and its new disk would have %s", r.id(), gigabytes(used), gigabytes(size)),
+				Code: "no-room", Cluster: r.id().Cluster, Hint: "set a larger volume size in the topology",
+				Message: fmt.Sprintf("%s has %s of data, but its new volume would hold only %s", r.id(), gigabytes(used), gigabytes(size)),
 			})
 			return
 		}

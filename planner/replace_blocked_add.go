@@ -25,8 +25,8 @@ func refuseBlockedAdd(r replacement, d *draft) {
 		return
 	}
 	title, names := cmp.Or(r.Profile.Running.Title, r.Profile.Name), regions.InLine(joinIDs(replicasOfMembers(down)))
-	hint := fmt.Sprintf("bring back %s first; or, if the data there is lost, run `%s`", names,
-		strings.Join(commandsForLostVoters(r, connected, down), "`, then `"))
+	hint := fmt.Sprintf("recover %s first; or, if the data there is lost, run `%s`", names, strings.Join(commandsForLostVoters(r,
+		connected, down), "`, then `"))
 	version, fixedIn, known := versionBlockingAdd(r.picture, connected)
 	refusal := Refusal{Code: "member-add-blocked", Cluster: r.id().Cluster, Hint: hint}
 	switch voters := len(slices.DeleteFunc(votingMembers(r.members()), isOwn)); {
@@ -37,8 +37,8 @@ func refuseBlockedAdd(r replacement, d *draft) {
 		refusal.Message = fmt.Sprintf("%s cannot add a member: %d connected voters would not be a quorum of %d. Down: %s",
 			title, voters-len(down), voters+1, names)
 	case !known:
-		d.note(fmt.Sprintf("The image tag has no exact version, and %s before %s cannot add a member while a voter is down. If adding %s "+
-			"times out, %s", title, enumerate(how.AddWithQuorumSince), r.id(), hint))
+		d.note(fmt.Sprintf("the image tag has no exact version, and %s before %s cannot add a member while a voter is down. If adding "+
+			"%s times out, %s", title, enumerate(how.AddWithQuorumSince), r.id(), hint))
 		return
 	default:
 		return

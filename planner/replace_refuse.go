@@ -14,8 +14,8 @@ func newReplacement(pic *picture, d *draft, id regions.ReplicaID) (replacement, 
 	}
 	if p := poolNamed(pic, id); p == nil || id.Ordinal >= p.members && p.move(id.Ordinal) == nil {
 		d.refuse(Refusal{
-			Code: "no-such-replica", Cluster: id.Cluster, Message: fmt.Sprintf("%s is no member yet", id),
-			Hint: "name one that `quorate status` shows; `quorate apply` starts those that the topology adds",
+			Code: "no-such-replica", Cluster: id.Cluster, Message: fmt.Sprintf("%s is not a database member yet", id),
+			Hint: "specify a replica listed by `quorate status`; to start replicas added to the topology, run `quorate apply`",
 		})
 		return replacement{}, false
 	}
@@ -28,7 +28,7 @@ func mayReplace(pic *picture, d *draft, cluster string) bool {
 	switch {
 	case len(d.plan.Refusals) > 0:
 	case pic.incomplete():
-		d.refuseAway(pic.away(), "", "a replica is replaced only while everybody can be seen, and "+d.plan.whyAway())
+		d.refuseAway(pic.away(), "", "replacing a replica requires all clusters to be available, but "+d.plan.whyAway())
 	case !pic.initialised:
 		d.refuse(Refusal{
 			Code: "not-installed", Cluster: cluster, Message: "there is nothing to replace yet: the database is not installed",
@@ -62,7 +62,7 @@ func passesAll(d *draft, checks []func(*draft)) bool {
 
 // refuseStatic refuses if the new pod would start with a fixed list of members.
 func (r replacement) refuseStatic(d *draft) {
-	hint := "write " + dynamicLine + " under spec and run `quorate apply`, which gives the replicas a template without that list"
+	hint := "add " + dynamicLine + " under spec and run `quorate apply` to remove the static member list from the pod template"
 	switch {
 	case r.Topology.DeclaresMembers():
 	case StartsStatic(r.Profile, r.state(), r.id()):
@@ -72,7 +72,7 @@ func (r replacement) refuseStatic(d *draft) {
 	}
 	d.refuse(Refusal{
 		Code: "static-members", Cluster: r.id().Cluster, Hint: hint,
-		Message: fmt.Sprintf("%s would start with a fixed list of members, by which an empty disk cannot join", r.id()),
+		Message: fmt.Sprintf("%s would start with a static member list, so it cannot join with an empty volume", r.id()),
 	})
 }
 
@@ -83,11 +83,11 @@ func (r replacement) newTemplateHint() string {
 	removed := r.members() != nil && len(r.members().Of(r.id())) == 0 // apply does not update a pod whose member was removed
 	_, listed := r.Profile.Members.Listed(NewestTemplate(*set))
 	if listed || r.pool.serves(r.ordinal) || r.ordinal >= set.Replicas-1 && !removed {
-		return "run `quorate apply` first, which gives the replicas a template without that list"
+		return "run `quorate apply` first to remove the static member list from the pod template"
 	}
-	return fmt.Sprintf(`let its next pod have the newest template: kubectl --context %s -n %s patch statefulset %s --type merge -p `+
-		`'{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'; run the same command again; then `+"`quorate apply` "+
-		"says how to go on", ShellWord(s.cluster.Context), s.cluster.Namespace, set.Name)
+	return fmt.Sprintf("make the replica's next pod use the latest template: kubectl --context %s -n %s patch statefulset %s --type "+
+		"merge -p '{\"spec\":{\"updateStrategy\":{\"type\":\"OnDelete\",\"rollingUpdate\":null}}}'; re-run this command; then run "+
+		"`quorate apply` for the next steps", ShellWord(s.cluster.Context), s.cluster.Namespace, set.Name)
 }
 
 // refuseMissing refuses if no StatefulSet would make the replica's pod. Of a database with a list, the next one that is missing is
@@ -98,20 +98,20 @@ func (r replacement) refuseMissing(d *draft) {
 	case set == nil:
 		d.refuse(Refusal{
 			Code: "set-gone", Cluster: id.Cluster, Message: r.pool.site.missingSet(id.Pool),
-			Hint: "have it made anew first: quorate apply",
+			Hint: "recreate the StatefulSet first: quorate apply",
 		})
 	case id.Ordinal < set.Replicas:
 	case !r.Topology.RunsListMembers(), r.pool.created > set.Replicas:
 		d.refuse(Refusal{
-			Code: "replicas-down", Cluster: id.Cluster, Hint: "bring the others back first: quorate apply",
-			Message: fmt.Sprintf("%s: %s asks for %s, and the database counts on %d", id.Cluster, id.Pool, replicaCount(set.Replicas),
-				r.pool.members),
+			Code: "replicas-down", Cluster: id.Cluster, Hint: "recover the missing replicas first: quorate apply",
+			Message: fmt.Sprintf("%s: StatefulSet %s is scaled to %s, but the database expects %d", id.Cluster, id.Pool,
+				replicaCount(set.Replicas), r.pool.members),
 		})
 	case id.Ordinal > set.Replicas:
 		next := r.pool.id(set.Replicas)
 		d.refuse(Refusal{
-			Code: "replicas-down", Cluster: id.Cluster, Message: fmt.Sprintf("%s cannot start before %s does", id, next),
-			Hint: "replace that one first: quorate replace " + next.String(),
+			Code: "replicas-down", Cluster: id.Cluster, Message: fmt.Sprintf("%s cannot start before %s", id, next),
+			Hint: "replace the lower ordinal first: quorate replace " + next.String(),
 		})
 	}
 }
@@ -145,7 +145,7 @@ func (r replacement) refuseDenied(d *draft) {
 		if r.LeaveClaims {
 			return
 		}
-		refusal.Hint += "; or, if the disk that it has now is an empty one, pass --leave-claims"
+		refusal.Hint += "; or, if the replica's current volume is empty, pass --keep-pvc-names"
 	}
 	d.refuse(refusal)
 }
@@ -161,8 +161,8 @@ func (r replacement) refuseNoQuorum(d *draft) {
 		Code: "replicas-down", Cluster: id.Cluster,
 		Message: fmt.Sprintf("%s cannot be replaced while the database has no quorum; these replicas are down: %s", id,
 			enumerate((calm{}).down(r.picture, d))),
-		Hint: "bring back the replicas that still have their volumes (`quorate status` shows why they are down, and `quorate " +
-			"apply` starts missing ones)",
+		Hint: "recover the replicas that still have their volumes (`quorate status` shows why they are down, and `quorate apply` starts " +
+			"missing replicas)",
 	}
 	switch {
 	case !listed && model != regions.ModelNone:

@@ -17,8 +17,8 @@ func installVoters(pic *picture, d *draft) {
 
 func votersStep(want, now int) Step {
 	return Step{
-		ID: "replication", Kind: KindHook, Summary: fmt.Sprintf("keep %d voters of all data", want),
-		Why:     fmt.Sprintf("the promises are counted with %d, and the database has %d", want, now),
+		ID: "replication", Kind: KindHook, Summary: fmt.Sprintf("Set replication factor to %d", want),
+		Why:     fmt.Sprintf("the survival goal assumes %d voters, but the database has %d", want, now),
 		Payload: Payload{Hook: HookReplication, Voters: want},
 	}
 }
@@ -42,8 +42,9 @@ func raiseVoters(pic *picture, d *draft) {
 		addVoters(pic, d)
 		countRaised(pic, d)
 	case !updates && !grows(pic):
-		d.note(fmt.Sprintf("%s has %d voters in the database, and survive.voters is %d: the next update or scale-out raises that",
-			pic.Profile.Hooks.Replication.Default, regions.VotersOf(pic.Replication, pic.Profile.Hooks.Replication.Default), want))
+		d.note(fmt.Sprintf("%s has %d voters in the database, but survive.voters is %d: the next update or scale-up raises the "+
+			"replication factor", pic.Profile.Hooks.Replication.Default, regions.VotersOf(pic.Replication,
+			pic.Profile.Hooks.Replication.Default), want))
 	}
 }
 

@@ -133,11 +133,11 @@ func (now *round) count(pic *picture, s *site, first bool) {
 func (now *round) tell(d *draft) {
 	switch what, left := restartCommand(now.Scope()), len(now.down)+len(now.up); {
 	case now.ended, now.begun && left == 0 && !now.left:
-		d.note("all replicas of an earlier `" + what + "` are restarted already, and this run only completes it: to restart them once " +
-			"more, run the same command again afterwards")
+		d.note("an earlier `" + what + "` already restarted all replicas, so this run only completes it; to restart them again, re-run " +
+			"the command afterwards")
 	case now.begun:
-		d.note(fmt.Sprintf("an earlier `%s` goes on: %s %s restarted already, %d to go", what, replicaCount(now.done), isAre(now.done),
-			left))
+		d.note(fmt.Sprintf("resuming an interrupted `%s`: %s %s already restarted, %d remaining", what, replicaCount(now.done),
+			isAre(now.done), left))
 	}
 }
 
@@ -152,15 +152,15 @@ func restartCommand(scope string) string {
 // begin puts on record which pods are to go, before the first of them does.
 func (now *round) begin() Step {
 	return Step{
-		ID: "restart", Kind: KindHook, Cluster: now.Cluster, Summary: "put on record which replicas are to be restarted",
-		Why: "so that the same command goes on after an interruption", Payload: Payload{Hook: HookRestart, Targets: now.named()},
+		ID: "restart", Kind: KindHook, Cluster: now.Cluster, Summary: "Record the replicas to restart",
+		Why: "lets the command resume after an interruption", Payload: Payload{Hook: HookRestart, Targets: now.named()},
 	}
 }
 
 func (now *round) end() Step {
 	return Step{
-		ID: "restarted", Kind: KindHook, Cluster: now.Cluster, Summary: "put on record that all of them are restarted",
-		Why: "the next `quorate restart` starts over", Payload: Payload{Hook: HookRestarted, Targets: now.named()},
+		ID: "restarted", Kind: KindHook, Cluster: now.Cluster, Summary: "Mark the restart as complete",
+		Why: "the next `quorate restart` starts from the beginning", Payload: Payload{Hook: HookRestarted, Targets: now.named()},
 	}
 }
 
@@ -189,7 +189,7 @@ func (now *round) mend(pic *picture, d *draft) {
 	}
 	checkHealth(pic, d, "before")
 	if unverified != "" {
-		d.note("run " + unverified + " ended before it had checked the database after its changes: this is done first")
+		d.note("run " + unverified + " stopped before its final health check; this plan performs that check first")
 	}
 	if mended+waited > 0 || unverified != "" {
 		soak(d, "before", soakTime(pic, now.done-1))
@@ -221,13 +221,13 @@ func restartStep(pic *picture, one replica) Step {
 	switch {
 	case !one.pool.serves(one.ordinal):
 		// It may need others that hang too before it is ready.
-		why, until = "it is down, so restarting it costs nothing", ConditionRunning
+		why, until = "the replica is already down, so a restart does not reduce availability", ConditionRunning
 	case pic.Profile.Hooks.Handover != nil:
-		why = "if it leads, it first hands leadership to another replica"
+		why = "transfers leadership first if it is the leader"
 	}
 	return Step{
 		ID: id.Cluster + "/restart/" + id.Pod(), Kind: KindRestart, Cluster: id.Cluster, Region: one.pool.site.region,
-		Summary: "restart " + id.String(), Why: why, Disrupts: []regions.ReplicaID{id},
+		Summary: "Restart " + id.String(), Why: why, Disrupts: []regions.ReplicaID{id},
 		Payload: Payload{Targets: []regions.ReplicaID{id}, Condition: until},
 	}
 }

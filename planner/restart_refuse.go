@@ -11,7 +11,7 @@ import (
 func (now *round) refuse(pic *picture, d *draft) {
 	switch {
 	case !pic.initialised && pic.incomplete():
-		d.refuseAway(pic.away(), "", "nobody knows whether there is a database: "+d.plan.whyAway())
+		d.refuseAway(pic.away(), "", "cannot determine whether the database is installed: "+d.plan.whyAway())
 		return
 	case !pic.initialised:
 		d.refuse(Refusal{
@@ -20,13 +20,13 @@ func (now *round) refuse(pic *picture, d *draft) {
 		})
 		return
 	case len(now.sites) == 0:
-		d.refuseAway(pic.away(), "", "nothing can be restarted there, since "+d.plan.whyAway())
+		d.refuseAway(pic.away(), "", "cannot restart the requested replicas: "+d.plan.whyAway())
 		return
 	case now.Replica != (regions.ReplicaID{}):
 		if _, p := pic.poolOf(now.Replica); p == nil {
 			d.refuse(Refusal{
-				Code: "no-such-replica", Cluster: now.Cluster, Message: fmt.Sprintf("%s does not run yet", now.Replica),
-				Hint: "name one that `quorate status` shows; `quorate apply` starts those that the topology adds",
+				Code: "no-such-replica", Cluster: now.Cluster, Message: fmt.Sprintf("replica %s is not running yet", now.Replica),
+				Hint: "specify a replica listed by `quorate status`; to start replicas added to the topology, run `quorate apply`",
 			})
 			return
 		}
@@ -56,13 +56,13 @@ func (now *round) refuseOthers(pic *picture, d *draft) {
 		}
 		told = append(told, other.Scope)
 		if now.Instead {
-			d.note("an earlier `" + restartCommand(other.Scope) + "` is given up: --instead")
+			d.note("abandoning the unfinished `" + restartCommand(other.Scope) + "` (--abandon-previous)")
 			now.unrecorded = append(now.unrecorded, s)
 			continue
 		}
 		d.refuse(Refusal{
-			Code: codeUnfinished, Cluster: s.name, Message: "an earlier `" + restartCommand(other.Scope) + "` is not finished",
-			Hint: "finish it with `" + restartCommand(other.Scope) + "`; or give it up: add --instead",
+			Code: codeUnfinished, Cluster: s.name, Message: "an earlier `" + restartCommand(other.Scope) + "` has not finished",
+			Hint: "finish it with `" + restartCommand(other.Scope) + "`, or add --abandon-previous to abandon it",
 		})
 	}
 }
@@ -88,14 +88,14 @@ func refuseIncomplete(d *draft, p *pool) {
 	switch {
 	case len(p.site.state.Adrift(p.name)) > 0:
 		d.refuse(Refusal{
-			Code: "set-gone", Cluster: p.site.name, Message: p.site.missingSet(p.name) + ", and its pods run on without it",
-			Hint: "have it made anew around them first: quorate apply",
+			Code: "set-gone", Cluster: p.site.name, Message: p.site.missingSet(p.name) + ", and its pods are orphaned",
+			Hint: "recreate the StatefulSet first (its pods keep running): quorate apply",
 		})
 	case replicas < p.members:
 		d.refuse(Refusal{
-			Code: "replicas-down", Cluster: p.site.name, Message: fmt.Sprintf("%s: %s asks for %s, and the database counts on %d",
-				p.site.name, p.name, replicaCount(replicas), p.members),
-			Hint: "bring the others back first: quorate apply",
+			Code: "replicas-down", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s is scaled to %s, but the database "+
+				"expects %d", p.site.name, p.name, replicaCount(replicas), p.members),
+			Hint: "recover the missing replicas first: quorate apply",
 		})
 	}
 }
@@ -113,8 +113,8 @@ func (now *round) refuseChanged(pic *picture, d *draft) {
 			}
 			hint := "finish the update first: quorate apply"
 			if p.released() {
-				hint = "wait until its controller has updated all replicas; or stop it with `quorate release --take-back " + p.site.name +
-					"`, then finish the update: quorate apply"
+				hint = "wait until the StatefulSet controller has updated all replicas; or pin the partition with `quorate release " +
+					"--undo " + p.site.name + "`, then finish the update: quorate apply"
 			}
 			d.refuse(Refusal{Code: "update-pending", Cluster: p.site.name, Message: reason, Hint: hint})
 			break
@@ -131,9 +131,9 @@ func ReturnsChanged(state regions.ClusterState, id regions.ReplicaID) string {
 	case pod == nil || pod.Terminating:
 		return ""
 	case set == nil || pod.Loose != nil:
-		return id.String() + " belongs to no StatefulSet, so that nobody would make it anew"
+		return "pod " + id.String() + " has no StatefulSet, so it would not be recreated"
 	case set.ObservedGeneration < set.Generation:
-		return fmt.Sprintf("%s: its controller has not processed the newest StatefulSet %s yet", id, set.Name)
+		return fmt.Sprintf("%s: the controller has not processed the latest change to StatefulSet %s yet", id, set.Name)
 	}
 	revision := set.UpdateRevision
 	if id.Ordinal < set.Partition && !set.OnDelete {
@@ -142,6 +142,6 @@ func ReturnsChanged(state regions.ClusterState, id regions.ReplicaID) string {
 	if revision == pod.Revision {
 		return ""
 	}
-	return fmt.Sprintf("an update of StatefulSet %s is not finished: %s would come back with revision %s, and has %s", set.Name, id,
-		revision, pod.Revision)
+	return fmt.Sprintf("an update of StatefulSet %s is in progress: %s runs revision %s, but would restart with revision %s", set.Name,
+		id, pod.Revision, revision)
 }

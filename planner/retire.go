@@ -18,7 +18,7 @@ func retire(pic *picture, d *draft) {
 		}
 		d.link(Step{
 			ID: s.name + "/retire", Kind: KindRetire, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("delete %s from %s: no longer in the overlay", count(len(refs), "object"), s.name),
+			Summary: fmt.Sprintf("Delete %s from %s (no longer in the overlay)", count(len(refs), "object"), s.name),
 			Payload: Payload{Objects: refs},
 		})
 	}

@@ -21,7 +21,7 @@ type Room struct {
 func refuseNoRoom(pic *picture, d *draft, leaving []regions.ReplicaID, agreed bool) {
 	if !agreed {
 		refuseWithoutRoom(pic, d, leaving, stayers{
-			"the other regions", "the replicas of the other regions", "say that you expect the database to end: --expect-unavailable",
+			"the other regions", "the replicas in the other regions", "pass --expect-unavailable to accept an outage",
 		})
 	}
 }
@@ -31,7 +31,7 @@ type stayers struct{ place, replicas, instead string }
 
 func refuseWithoutRoom(pic *picture, d *draft, leaving []regions.ReplicaID, who stayers) {
 	if pic.Room.Problem != "" {
-		d.note("nobody knows whether " + who.place + " have room for the data and the load: " + pic.Room.Problem)
+		d.note("cannot determine whether " + who.place + " have enough capacity for the data and the load: " + pic.Room.Problem)
 		return
 	}
 	var hosts []string
@@ -56,9 +56,9 @@ func (r Room) refuseData(d *draft, leaving []string, who stayers) {
 	if missing := all/int64(max(1, layout.Voters))*int64(copies) - stay; missing > free {
 		d.refuse(Refusal{
 			Code: "no-room",
-			Message: fmt.Sprintf("the database would copy %s to %s, and their disks have room for %s", gigabytes(missing), who.place,
+			Message: fmt.Sprintf("the database would copy %s to %s, but their volumes have only %s free", gigabytes(missing), who.place,
 				gigabytes(free)),
-			Hint: "give them larger disks first (storage.size, `quorate apply`), or " + who.instead,
+			Hint: "expand their volumes first (storage.size, `quorate apply`), or " + who.instead,
 		})
 	}
 }
@@ -85,14 +85,13 @@ func (r Room) refuseLoad(d *draft, leaving []string, how *kustomize.Stores, who 
 	switch each := load / float64(staying); {
 	case each >= 1:
 		d.refuse(Refusal{
-			Code: "no-room",
-			Message: fmt.Sprintf("%s would need %.0f %% of their processors for the load that there is now", who.replicas,
-				each*100),
-			Hint: "wait for a quieter hour or add replicas there first, or " + who.instead,
+			Code:    "no-room",
+			Message: fmt.Sprintf("%s would need %.0f%% of their CPU to handle the current load", who.replicas, each*100),
+			Hint:    "wait for lower load or add replicas first, or " + who.instead,
 		})
 	case each > how.Busiest:
-		d.note(fmt.Sprintf("%s would use about %.0f %% of their processors, and more than %.0f %% is too "+
-			"much to last", who.replicas, each*100, how.Busiest*100))
+		d.note(fmt.Sprintf("%s would use about %.0f%% of their CPU; more than %.0f%% is not sustainable", who.replicas, each*100,
+			how.Busiest*100))
 	}
 }
 

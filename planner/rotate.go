@@ -41,17 +41,18 @@ func RefuseRotation(in Input, rotation Rotation) *Plan {
 	case lost:
 		message, hint = plan.againstReplacement()
 	case rotation == RotateCertificates && in.CA.Replaces > 0 && in.CA.Replaces == highest:
-		message = "the key of the present certificate authority is lost, so that new certificates would be of the next one, which " +
-			"clients may not trust yet"
-		hint = "give every client a new certificate, then run `quorate certs rotate --finish`, which issues new ones to the replicas too"
+		message = "the key of the current CA is lost, so new certificates would come from the new CA, which clients may not trust yet"
+		hint = "issue a new certificate to every client, then run `quorate certs rotate --finish`, which also renews the replicas' " +
+			"certificates"
 	}
 	if away := plan.Away(); len(away) > 0 {
-		message, hint = "every cluster must take part, and nothing can be done in "+strings.Join(away, ", "),
-			plan.comeBack()+", then run the same command again"
+		message, hint = "certificate rotation requires all clusters, but "+strings.Join(away, ", ")+" is unavailable",
+			plan.comeBack()+", then re-run the command"
 	}
 	if in.Profile.Certificates.TrustedAtStart && rotation != RotateCertificates && len(plan.DisksAtRisk) > 0 {
-		message, hint = "the replicas have to restart for it, and disks would go with their pods: "+joinIDs(plan.DisksAtRisk),
-			"see the notes of `quorate plan`"
+		message, hint = "the rotation restarts all replicas, but these would lose their volumes (terminating or lost PVCs): "+
+			joinIDs(plan.DisksAtRisk),
+			"run `quorate plan` and follow its notes"
 	}
 	if message == "" {
 		return nil
@@ -66,7 +67,7 @@ func (p *Plan) notForCertificates(message, hint string) *Plan {
 }
 
 // lacksMore is the reason why certificates have to wait.
-const lacksMore = "the clusters lack something else that the topology asks for"
+const lacksMore = "the topology has other changes that are not applied yet"
 
 // rotated reports whether a rotation is complete, and notes what that means: if people repeat a command that was killed at its
 // very end, nothing is left to do.
@@ -79,7 +80,7 @@ func (p *Plan) rotated(states []regions.ClusterState, rotation Rotation) bool {
 	case rotation == RotateAuthority && move == certificates.MoveTrustBoth: // certify has noted what comes next
 		return true
 	case rotation == RotateFinish && move == 0:
-		p.Notes = append(p.Notes, "all replicas have certificates of the new certificate authority, and trust no other one")
+		p.Notes = append(p.Notes, "the CA rotation is complete: all replicas have certificates from the new CA and trust only that CA")
 		return true
 	}
 	return false
@@ -93,7 +94,7 @@ func BuildRenewal(in Input) *Plan {
 	if len(plan.Refusals) > 0 || plan.Empty() || plan.changesOnlyTrust() && !restarts {
 		return plan
 	}
-	return plan.notForCertificates(lacksMore, "run `quorate apply` first, or give this command the topology that was applied last")
+	return plan.notForCertificates(lacksMore, "run `quorate apply` first, or run this command with the last applied topology")
 }
 
 // againstRotation says why a rotation cannot begin, judging by the plan without it, and what to do. It is empty if the rotation
@@ -106,10 +107,9 @@ func (p *Plan) againstRotation(states []regions.ClusterState, rotation Rotation)
 	case left && (rotation == RotateAuthority && clientsHaveTime || rotation == RotateFinish && !clientsHaveTime):
 		return "", "" // the rest of an interrupted rotation
 	case rotation == RotateFinish && move == 0:
-		return "no certificate authority is being replaced any more", "to replace it, begin with `quorate certs rotate --ca`"
+		return "no CA rotation is in progress", "to start a CA rotation, run `quorate certs rotate --ca`"
 	case rotation == RotateAuthority && move != 0:
-		return "the certificate authority is being replaced already", "give every client a new certificate, then run `quorate certs " +
-			"rotate --finish`"
+		return "a CA rotation is already in progress", "issue a new certificate to every client, then run `quorate certs rotate --finish`"
 	case lowest == highest && p.changesOnlyTrust() && !slices.ContainsFunc(p.Steps, Step.Disruptive):
 		return "", ""
 	}
@@ -120,8 +120,8 @@ func (p *Plan) againstRotation(states []regions.ClusterState, rotation Rotation)
 // in the same run, since they may be missing because they lack certificates; what runs must stay as it is.
 func (p *Plan) againstReplacement() (message, hint string) {
 	if p.changesFields() || len(p.Leavers)+p.Summary.Removed > 0 {
-		return "the topology asks for something else that would change objects of the clusters",
-			"write into it what the clusters have now, replace the authority, and change it then"
+		return "the topology has other changes that would modify objects in the clusters",
+			"revert the topology to match the clusters, rotate the CA, then make the other changes"
 	}
 	return "", ""
 }

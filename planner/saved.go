@@ -165,7 +165,7 @@ func encodeDocument(v any) ([]byte, error) {
 func checksumMember(sum string) []byte { return []byte(`"checksum": "` + sum + `"`) }
 
 // ErrNotSaved is the error for a document that is not a saved plan at all, whatever tool wrote it.
-var ErrNotSaved = errors.New("this is not a plan that `quorate plan -o` saved")
+var ErrNotSaved = errors.New("not a plan file saved by `quorate plan -o`")
 
 // DecodeSaved reads what EncodeSaved wrote. It refuses what Decode refuses, a plan that was printed instead of saved, and a
 // document that was changed after it was written.
@@ -181,19 +181,20 @@ func DecodeSaved(data []byte) (*Saved, error) {
 	dec.UseNumber()
 	if err := dec.Decode(&s); err != nil {
 		if _, shape := errors.AsType[*json.UnmarshalTypeError](err); shape {
-			return nil, fmt.Errorf("%w: its JSON has another shape", ErrNotSaved)
+			return nil, fmt.Errorf("%w: unexpected JSON structure", ErrNotSaved)
 		}
 		return nil, fmt.Errorf("%w: %w", ErrNotSaved, err)
 	}
 	if s.Deployment == nil || s.FormatVersion == "" {
-		return nil, fmt.Errorf("%w: it has no deployment or no format version", ErrNotSaved)
+		return nil, fmt.Errorf("%w: the deployment or format version is missing", ErrNotSaved)
 	}
 	plan, err := Decode(data)
 	switch {
 	case err != nil:
 		return nil, err
 	case s.Basis == nil || s.Checksum == "":
-		return nil, fmt.Errorf("%w: it was printed by `quorate plan --output json`, which leaves out what the plan depends on", ErrNotSaved)
+		return nil, fmt.Errorf("%w: this is the output of `quorate plan --output json`, which omits the data needed to apply a plan",
+			ErrNotSaved)
 	}
 	if err := checkSum(data, s.Checksum); err != nil {
 		return nil, err
@@ -203,15 +204,15 @@ func DecodeSaved(data []byte) (*Saved, error) {
 
 func checkSum(data []byte, want string) error {
 	if !regexp.MustCompile(`^sha256:[0-9a-f]{64}$`).MatchString(want) {
-		return fmt.Errorf("its checksum %q is not valid", want)
+		return fmt.Errorf("the plan file has an invalid checksum %q", want)
 	}
 	at := bytes.LastIndex(data, checksumMember(want))
 	if at < 0 {
-		return errors.New("another program has rewritten it")
+		return errors.New("the plan file was reformatted by another program")
 	}
 	sum := sha256.Sum256(slices.Concat(data[:at], checksumMember(""), data[at+len(checksumMember(want)):]))
 	if got := "sha256:" + hex.EncodeToString(sum[:]); got != want {
-		return errors.New("it was changed after it was saved (its checksum does not match)")
+		return errors.New("the plan file was modified after it was saved (checksum mismatch)")
 	}
 	return nil
 }

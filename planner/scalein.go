@@ -84,8 +84,8 @@ func recall(pic *picture, d *draft) {
 		return
 	}
 	d.link(Step{
-		ID: "recall", Kind: KindRecall, Summary: "let " + joinIDs(ids) + " stay",
-		Why:     "an earlier run began to take " + itThem(len(ids)) + " out, and the topology has " + itThem(len(ids)),
+		ID: "recall", Kind: KindRecall, Summary: "Cancel the removal of " + joinIDs(ids),
+		Why:     "an earlier run started to remove " + itThem(len(ids)) + ", but the topology still includes " + itThem(len(ids)),
 		Payload: Payload{Targets: ids},
 	})
 }
@@ -151,12 +151,12 @@ func nextToLeave(pic *picture, d *draft, left []replica) replica {
 func removeStep(pic *picture, group []replica) Step {
 	ids, s := identities(group), group[0].pool.site
 	step := Step{
-		ID: "remove", Kind: KindRemove, Summary: "take " + joinIDs(ids) + " out of the database",
-		Why: "the data moves to the others first, which may take hours", Payload: Payload{Targets: ids},
+		ID: "remove", Kind: KindRemove, Summary: "Decommission " + joinIDs(ids),
+		Why: "data moves to the remaining replicas first, which can take hours", Payload: Payload{Targets: ids},
 	}
 	step.Payload.MovesData = pic.Profile.Members.List.Holds != ""
 	if !pic.Profile.Members.Together {
-		step.ID, step.Why = s.name+"/remove/"+ids[0].Pod(), "if it leads, it first hands leadership to another replica"
+		step.ID, step.Why = s.name+"/remove/"+ids[0].Pod(), "transfers leadership first if it is the leader"
 	}
 	if len(ClustersWith(ids)) == 1 {
 		step.Cluster = s.name
@@ -171,12 +171,12 @@ func shrinkStep(pic *picture, r replica) Step {
 	id, replicas := r.id(), r.ordinal
 	step := Step{
 		ID: id.Cluster + "/shrink/" + id.Pod(), Kind: KindShrink, Cluster: id.Cluster, Region: r.pool.site.region,
-		Summary: "end " + id.String() + ", and keep its disk aside",
-		Why:     fmt.Sprintf("replicas %d → %d, once another region confirms that it is gone", replicas+1, replicas),
+		Summary: "Delete pod " + id.String() + " and retain its PVC",
+		Why:     fmt.Sprintf("replicas %d → %d, after another region confirms the decommission", replicas+1, replicas),
 		Payload: Payload{Pool: id.Pool, Replicas: &replicas, Targets: []regions.ReplicaID{id}},
 	}
 	if pic.LeaveClaims && retentionRefusal(pic, r.pool.site) != nil {
-		step.Summary, step.Payload.LeaveClaims = "end "+id.String()+", and leave its disk under its name", true
+		step.Summary, step.Payload.LeaveClaims = "Delete pod "+id.String()+" and keep its PVC under the same name", true
 	}
 	return step
 }

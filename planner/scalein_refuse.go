@@ -8,12 +8,12 @@ import (
 )
 
 // formerNumbers is what people can always do about a removal that is refused.
-const formerNumbers = "write the former numbers of replicas again"
+const formerNumbers = "restore the previous replica counts"
 
 // refuseRemoval refuses what stands in the way of replicas that leave. What an earlier run has begun may always be ended.
 func refuseRemoval(pic *picture, d *draft, leaving []replica) {
 	if away := pic.away(); len(away) > 0 {
-		d.refuseAway(away, "", "replicas are removed only while everybody can be seen, and "+d.plan.whyAway())
+		d.refuseAway(away, "", "scaling down requires all clusters to be available, but "+d.plan.whyAway())
 		return
 	}
 	refuseKeeping(pic, d, leaving)
@@ -25,8 +25,8 @@ func refuseRemoval(pic *picture, d *draft, leaving []replica) {
 			if why := p.out[ordinal]; why != "" {
 				d.refuse(Refusal{
 					Code: codeMoving, Cluster: p.site.name,
-					Message: fmt.Sprintf("no replica is removed while %s is out: %s", p.id(ordinal), why),
-					Hint:    "bring it back first: quorate replace " + p.id(ordinal).String(),
+					Message: fmt.Sprintf("cannot scale down while %s needs to be replaced: %s", p.id(ordinal), why),
+					Hint:    "replace it first: quorate replace " + p.id(ordinal).String(),
 				})
 				return
 			}
@@ -49,23 +49,23 @@ func refuseUnsettled(pic *picture, d *draft) {
 		}
 		if reason := Pending(p.site.state, *set); reason != "" {
 			d.refuse(Refusal{
-				Code: "update-pending", Cluster: p.site.name, Message: p.site.name + ": no replica is removed while " + reason,
-				Hint: formerNumbers + " and finish the update, or take it back; then remove the replicas",
+				Code: "update-pending", Cluster: p.site.name, Message: p.site.name + ": cannot scale down while " + reason,
+				Hint: formerNumbers + " and finish or roll back the update; then scale down",
 			})
 			return
 		}
 	}
 	if pic.lacksReplicas() && pic.mustLeaveFirst() || !pic.lacksReplicas() && !d.serves() {
 		d.refuse(Refusal{
-			Code: "replicas-down", Message: "replicas have to be brought back before any is removed",
-			Hint: formerNumbers + " and apply; then remove the replicas",
+			Code: "replicas-down", Message: "cannot scale down while replicas are down or missing",
+			Hint: formerNumbers + " and apply; then scale down",
 		})
 	}
 }
 
 // refuseNoRoomLeft refuses if the replicas that stay could not carry the data or the load.
 func refuseNoRoomLeft(pic *picture, d *draft, leaving []regions.ReplicaID) {
-	refuseWithoutRoom(pic, d, leaving, stayers{"the replicas that stay", "the replicas that stay", "remove fewer replicas"})
+	refuseWithoutRoom(pic, d, leaving, stayers{"the remaining replicas", "the remaining replicas", "remove fewer replicas"})
 }
 
 // refuseKeeping refuses if the disks of the replicas could not be kept.
@@ -81,14 +81,15 @@ func refuseKeeping(pic *picture, d *draft, leaving []replica) {
 		}
 		switch {
 		case !pic.LeaveClaims:
-			refusal.Hint += "; or re-run with --leave-claims: the PVCs then keep their names, so scaling up by hand would reuse them"
+			refusal.Hint += "; or re-run with --keep-pvc-names: the PVCs then keep their names, so scaling up manually would reuse them"
 		case r.pool.live != nil && r.pool.live.DropsClaims:
-			refusal.Hint += "; or set persistentVolumeClaimRetentionPolicy.whenScaled to Retain first: the StatefulSet would delete them"
+			refusal.Hint += "; or set persistentVolumeClaimRetentionPolicy.whenScaled to Retain first: the StatefulSet would delete the " +
+				"PVCs"
 		case slices.ContainsFunc(here, func(r replica) bool { return r.ordinal < r.pool.want }):
-			refusal.Hint += "; or finish the removal with the smaller number first: a new replica would start with such a disk"
+			refusal.Hint += "; or finish the scale-down with the lower replica count first: a new replica would reuse one of these PVCs"
 		default:
-			d.note(fmt.Sprintf("%s: the disks of %s keep their names (--leave-claims): whoever scales up by hand starts them", s.name,
-				joinIDs(identities(here))))
+			d.note(fmt.Sprintf("%s: the PVCs of %s keep their names (--keep-pvc-names), so scaling up manually would reuse them",
+				s.name, joinIDs(identities(here))))
 			continue
 		}
 		d.refuse(*refusal)
@@ -98,9 +99,9 @@ func refuseKeeping(pic *picture, d *draft, leaving []replica) {
 func volumesDenied(cluster string, ids []regions.ReplicaID) Refusal {
 	return Refusal{
 		Code: "volumes-denied", Cluster: cluster,
-		Message: fmt.Sprintf("%s: these credentials may not change volumes, so what is on the disks of %s cannot be kept under other names",
-			cluster, joinIDs(ids)),
-		Hint: "have the rights on volumes granted (`quorate rbac --mode volumes --cluster " + cluster + "` prints them)",
+		Message: fmt.Sprintf("%s: no permission to modify PVs, so the volumes of %s cannot be retained under new PVC names", cluster,
+			joinIDs(ids)),
+		Hint: "grant the permissions printed by `quorate rbac --mode volumes --cluster " + cluster + "`",
 	}
 }
 
@@ -118,14 +119,15 @@ func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 	exposure := layout.Exposure(nil)
 	reason := BreaksPromise(exposure, d.plan.Promise.WhileUpdating)
 	if promise := d.plan.Promise.Failure; last && promise != "" && promise != regions.FailureNone && !exposure.Survives[promise] {
-		reason = fmt.Sprintf("survive.failure promises that any %s can fail safely, and afterwards %s", promise, exposure)
+		reason = fmt.Sprintf("survive.failure requires tolerating the loss of one %s, but after this removal the database %s", promise,
+			exposure)
 	}
 	if reason == "" {
 		return
 	}
-	hint := "remove fewer replicas, or promise less under survive"
+	hint := "remove fewer replicas, or lower the survival goal (spec.survive)"
 	if grows(pic) {
-		hint = "add the new replicas in a run of their own first; then remove these"
+		hint = "add the new replicas in a separate run first, then scale down"
 	}
 	d.refuse(Refusal{
 		Code: "breaks-promise", Cluster: step.Cluster, Step: step.ID, Message: step.Summary + ": " + reason + d.weakestText(), Hint: hint,
@@ -137,7 +139,7 @@ func (s *Saved) movedRemovals(fresh *Plan) []Moved {
 	var out []Moved
 	for _, id := range fresh.Removed() {
 		if !slices.Contains(s.Removed(), id) {
-			out = append(out, Moved{"replicas", id.Cluster, id.Pod() + " would be removed now, which the plan does not do"})
+			out = append(out, Moved{"replicas", id.Cluster, id.Pod() + " would now be removed, which is not in the saved plan"})
 		}
 	}
 	return out

@@ -17,7 +17,7 @@ func scaleOut(pic *picture, d *draft) {
 	}
 	leaveAfter := len(pic.departing()) > 0 && pic.turnToLeave() == leaveLast
 	for r := range toAdd(pic, d, pic.spreading) {
-		step := start(d, r, "add", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
+		step := start(d, r, "Add", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
 		if leaveAfter || pic.spreading {
 			d.regroup(pic, []regions.ReplicaID{r.id()}, nil)
 		}

@@ -13,8 +13,8 @@ func changeSettings(pic *picture, d *draft) {
 		return
 	}
 	d.link(Step{
-		ID: "settings", Kind: KindHook, Summary: "change settings of the database that nobody has set yet",
-		Why: "its defaults do not suit pods", Payload: Payload{Hook: HookSettings},
+		ID: "settings", Kind: KindHook, Summary: "Configure unset database settings",
+		Why: "the database's defaults are not suited to Kubernetes", Payload: Payload{Hook: HookSettings},
 	})
 }
 

@@ -29,18 +29,18 @@ func refuseSilence(pic *picture, d *draft) {
 	answers := func(cluster string) bool { return slices.Contains(d.plan.Answering(), cluster) }
 	switch {
 	case !pic.initialised:
-		d.refuseAway(silent, "", "nobody knows whether there is a database already in "+enumerate(silent))
+		d.refuseAway(silent, "", "cannot determine whether a database already exists in "+enumerate(silent))
 	case electorate.Lacking(answers) != nil:
 		lacking := electorate.Lacking(answers)
 		silent = d.plan.names(func(c ClusterView) bool { return !c.Reachable })
 		names := strings.Join(silent, ", ")
 		hint := d.plan.comeBack()
 		if len(d.plan.Mute()) > 0 {
-			hint += "; or, if nothing else can change the deployment there, go on without: " + withoutHint(pic, silent)
+			hint += "; or, if no other run can be active there, exclude it from the lock quorum: " + withoutHint(pic, silent)
 		}
 		d.refuse(Refusal{
 			Code: "no-majority", Cluster: silent[0], Hint: hint,
-			Message: fmt.Sprintf("a run needs the lock of %d of these clusters, one of each region: %s; %s cannot be reached",
+			Message: fmt.Sprintf("the deployment lock needs %d of these clusters (one per region): %s; unreachable: %s",
 				lacking.Needed(), strings.Join(lacking.Voters, ", "), names),
 		})
 	}
@@ -50,7 +50,7 @@ func refuseSilence(pic *picture, d *draft) {
 func (d *draft) refuseAway(away []string, step, message string) {
 	d.refuse(Refusal{
 		Code: "silent-cluster", Cluster: away[0], Step: step, Message: message,
-		Hint: d.plan.comeBack() + ", then run the same command again",
+		Hint: d.plan.comeBack() + ", then re-run the command",
 	})
 }
 
@@ -58,7 +58,7 @@ func withoutHint(pic *picture, silent []string) string {
 	command := []string{"quorate apply"}
 	for _, region := range pic.Topology.Spec.Regions {
 		if slices.ContainsFunc(region.Clusters, func(c regions.Cluster) bool { return slices.Contains(silent, c.Name) }) {
-			command = append(command, "--without", region.Name)
+			command = append(command, "--exclude-region", region.Name)
 		}
 	}
 	return strings.Join(command, " ")
@@ -122,7 +122,7 @@ func putOffWhileSilent(pic *picture, d *draft, s Step) bool {
 	if len(pic.away()) == 0 {
 		return false
 	}
-	d.putOff(s, "it concerns all clusters, so it waits until "+d.plan.Until())
+	d.putOff(s, "this step affects all clusters, so it is deferred until "+d.plan.Until())
 	return true
 }
 

@@ -66,8 +66,8 @@ func promiseOnTheWay(pic *picture, d *draft) {
 		at--
 	}
 	if at >= 0 && failures[at] != p.WhileUpdating {
-		d.note(fmt.Sprintf("survive.whileUpdating counts on replicas that are not there yet: until they are, it is %s instead of %s, as "+
-			"it has been", failures[at], p.WhileUpdating))
+		d.note(fmt.Sprintf("survive.whileUpdating: %s needs replicas that do not exist yet; until they are added, the goal during "+
+			"restarts remains %s", p.WhileUpdating, failures[at]))
 		p.WhileUpdating = failures[at]
 	}
 }
@@ -81,7 +81,8 @@ func refuseUnspread(pic *picture, d *draft) {
 		if why := unspread(pic, p); why != "" {
 			d.refuse(Refusal{
 				Code: "not-spread", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s %s", p.site.name, p.name, why),
-				Hint: "`quorate adopt --into` writes a component that changes its command; name that under spec.components",
+				Hint: "run `quorate adopt --into` to generate a component that changes the container command, and list it under " +
+					"spec.components",
 			})
 			return
 		}
@@ -96,14 +97,14 @@ func unspread(pic *picture, p *pool) string {
 	}
 	start, found := pods.Start()
 	if !found {
-		return "has no command by which quorate could tell how " + pic.Profile.Running.Title + " starts"
+		return "has no container command that quorate recognises as starting " + pic.Profile.Running.Title
 	}
 	if left := start.Unspread(); len(left) > 0 {
-		return "still has its own " + strings.Join(left, ", ")
+		return "still sets its own " + strings.Join(left, ", ")
 	}
 	want := Host(pic.Topology, p.id(0))
 	if a := advertisedBy(pic.Topology, c, podTemplate(set), pods.Service)(p.id(0)).addresses; len(a) != 1 || a[0].Host != want {
-		return "would not have " + p.id(0).Pod() + " advertise " + want
+		return "would not make pod " + p.id(0).Pod() + " advertise " + want
 	}
 	return ""
 }
@@ -131,12 +132,13 @@ func reach(pic *picture, d *draft, id string) {
 	if len(running) == 0 {
 		return
 	}
-	why := "asked from inside, before anybody uses them"
+	why := "tested from inside the pods before the names are used"
 	if pic.Topology.Secure() {
-		why += "; their certificates have to hold for these names too"
+		why += "; the certificates must also be valid for these names"
 	}
 	d.link(Step{
-		ID: id, Kind: KindReach, Summary: "the replicas reach one another under their names in " + pic.Topology.Spec.DNS.Zone,
+		ID: id, Kind: KindReach, Summary: "Check that the replicas can reach each other by their DNS names in " +
+			pic.Topology.Spec.DNS.Zone,
 		Why: why, Payload: Payload{Targets: running},
 	})
 }
@@ -148,16 +150,15 @@ func noteTheWay(pic *picture, d *draft) {
 		return
 	}
 	if costs := costsOf(pic, d.plan); len(costs) > 0 {
-		d.note("spreading the database costs: " + strings.Join(costs, "; "))
+		d.note("cost of the multi-region expansion: " + strings.Join(costs, "; "))
 	}
 	switch {
 	case len(toRename(pic)) == 0 || pic.Topology.Secure():
 	case pic.Profile.Certificates.Optional:
-		d.note("the replicas have no certificates, and talk in plain text between the regions too; they can be given some afterwards, in " +
-			"runs of their own")
+		d.note("TLS is disabled, so traffic between regions is unencrypted; you can enable TLS afterwards in separate runs")
 	default:
-		d.note("the replicas have no certificates, and talk in plain text between the regions too; this cannot be changed later, except " +
-			"by moving the data into another database")
+		d.note("TLS is disabled, so traffic between regions is unencrypted; TLS cannot be enabled later without migrating the data to a " +
+			"new database")
 	}
 }
 
@@ -182,20 +183,20 @@ func costsOf(pic *picture, p *Plan) []string {
 		out = append(out, copiesText(pic, added))
 	}
 	if disks > 0 {
-		out = append(out, fmt.Sprintf("%s of %s in all", count(disks, "new disk"), regions.SizeText(bytes)))
+		out = append(out, fmt.Sprintf("%s, %s in total", count(disks, "new volume"), regions.SizeText(bytes)))
 	}
 	if n := len(p.Removed()); n > 0 {
-		out = append(out, "what is on the disks of "+replicaCount(n)+" that the plan removes is kept until you delete it")
+		out = append(out, "the volumes of the "+replicaCount(n)+" to be removed are retained until you delete them")
 	}
 	return out
 }
 
 // copiesText says how much data goes to the new replicas, which is between regions.
 func copiesText(pic *picture, added int) string {
-	text := fmt.Sprintf("all data is copied over the wide network, once for each new replica (%d)", added)
+	text := fmt.Sprintf("all data is copied between regions, once for each new replica (%d)", added)
 	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
 		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())
-		text = fmt.Sprintf("about %.1f times the data is copied over the wide network, to %s", float64(voters*added)/float64(all),
+		text = fmt.Sprintf("about %.1f times the data size is copied between regions, to %s", float64(voters*added)/float64(all),
 			count(added, "new replica"))
 	}
 	return text

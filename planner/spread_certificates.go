@@ -37,9 +37,9 @@ func refuseOverOwn(pic *picture, d *draft, s *site) {
 		if flags := start.TLSFlags(); len(flags) > 0 {
 			d.refuse(Refusal{
 				Code: "certificates-in-base", Cluster: s.name,
-				Message: fmt.Sprintf("%s: StatefulSet %s has its own %s, beside those of tls.mode %s", s.name, p.name,
-					strings.Join(flags, ", "), pic.Topology.Spec.TLS.Mode),
-				Hint: "take them out of its command: the overlay sets them by variables",
+				Message: fmt.Sprintf("%s: StatefulSet %s sets %s, which conflicts with tls.mode %s", s.name, p.name, strings.Join(flags,
+					", "), pic.Topology.Spec.TLS.Mode),
+				Hint: "remove these flags from the container command: the overlay sets them through environment variables",
 			})
 		}
 		refuseUncertified(pic, d, p, pods.Uncertified(start, pic.Profile.Client.Argv[0], pic.Topology.CertificatesDirectory()))
@@ -56,15 +56,15 @@ func refuseOwnSecurity(pic *picture, d *draft, p *pool) bool {
 	}) {
 		return false
 	}
-	runs, hint := "have certificates from your own manifests", "write tls.mode: "+regions.TLSSecret+", as it was"
+	runs, hint := "use certificates from your own manifests", "set tls.mode back to "+regions.TLSSecret
 	if wanted {
-		runs = "have no certificates from your own manifests"
-		hint = fmt.Sprintf("put tls back; replicas without any get them by tls: {mode: %s, certificates: %s}, or by mode %s",
-			regions.TLSBuiltin, regions.CertificatesOptional, regions.TLSCertManager)
+		runs = "do not use certificates from your own manifests"
+		hint = fmt.Sprintf("restore the previous tls settings; to add certificates to replicas that have none, use tls: {mode: %s, "+
+			"certificates: %s}, or mode %s", regions.TLSBuiltin, regions.CertificatesOptional, regions.TLSCertManager)
 	}
 	d.refuse(Refusal{
 		Code: "security-changed", Cluster: p.site.name, Hint: hint,
-		Message: fmt.Sprintf("%s: the replicas of %s %s, and the topology has tls.mode %s: they cannot be changed one at a time",
+		Message: fmt.Sprintf("%s: the replicas of %s %s, but the topology sets tls.mode %s: this cannot be changed in a rolling update",
 			p.site.name, d.plan.Deployment, runs, t.Spec.TLS.Mode),
 	})
 	return true
@@ -77,9 +77,9 @@ func refuseTooEarly(pic *picture, d *draft, p *pool) {
 		!p.anyRuns(func(template map[string]any) bool { return securityOf(pic.Topology, template) != wanted }) {
 		return
 	}
-	why := "replicas are still to join"
+	why := "this run also adds replicas"
 	if old := toRename(pic); len(old) > 0 {
-		why = replicaCount(len(old)) + " would get other names too"
+		why = "this run also changes the hostnames of " + replicaCount(len(old))
 	} else if !grows(pic) && !slices.ContainsFunc(regions.Moving(pic.answers...), func(m regions.Move) bool {
 		return m.Kind == regions.MoveJoins
 	}) {
@@ -87,8 +87,8 @@ func refuseTooEarly(pic *picture, d *draft, p *pool) {
 	}
 	d.refuse(Refusal{
 		Code: "certificates-later", Cluster: p.site.name,
-		Message: fmt.Sprintf("%s: certificates change in runs of their own, and %s", p.site.name, why),
-		Hint:    "put tls back and run `quorate apply` to its end; then change tls alone",
+		Message: fmt.Sprintf("%s: TLS settings must be changed in a separate run, but %s", p.site.name, why),
+		Hint:    "restore the previous tls settings and let `quorate apply` finish; then change only tls",
 	})
 }
 
@@ -99,9 +99,9 @@ func refuseTooOld(d *draft, p *pool, pods startup.Pods, start startup.Start) {
 		if version := kustomize.VersionOf(c.Image); c.Name == start.Container && version != "" && isBefore(version, since) {
 			d.refuse(Refusal{
 				Code: "certificates-later", Cluster: p.site.name,
-				Message: fmt.Sprintf("%s: quorate gives certificates to %s from %s on, and this is %s", p.site.name,
+				Message: fmt.Sprintf("%s: quorate can manage certificates only for %s %s or later, but the image is %s", p.site.name,
 					start.Known.Running.Title, since, version),
-				Hint: "put tls back, and upgrade first",
+				Hint: "restore the previous tls settings, and upgrade the database first",
 			})
 		}
 	}
@@ -120,8 +120,8 @@ func refuseUnlistedServices(pic *picture, d *draft, p *pool) {
 		all := slices.Sorted(slices.Values(slices.Concat(listed, missing)))
 		d.refuse(Refusal{
 			Code: "certificate-names", Cluster: p.site.name,
-			Message: fmt.Sprintf("%s: the certificates would not hold for Service %s", p.site.name, strings.Join(missing, ", ")),
-			Hint:    "write into spec.tls: services: [" + strings.Join(all, ", ") + "]",
+			Message: fmt.Sprintf("%s: the certificates would not be valid for Service %s", p.site.name, strings.Join(missing, ", ")),
+			Hint:    "add to spec.tls: services: [" + strings.Join(all, ", ") + "]",
 		})
 	}
 }
@@ -142,12 +142,12 @@ func refuseUncertified(pic *picture, d *draft, p *pool, probes []string) {
 	if len(probes) == 0 {
 		return
 	}
-	what := fmt.Sprintf("in StatefulSet %s, port %d is asked without a certificate by %s", p.name, pic.Profile.SeedPort,
+	what := fmt.Sprintf("in StatefulSet %s, port %d is probed without a client certificate by %s", p.name, pic.Profile.SeedPort,
 		regions.OneLine(strings.Join(probes, ", ")))
-	hint := pic.Profile.Running.TLS.Probes + "; a command may use the files in " + pic.Topology.CertificatesDirectory()
+	hint := pic.Profile.Running.TLS.Probes + "; an exec probe can use the certificates in " + pic.Topology.CertificatesDirectory()
 	if regions.RequiresCertificates(pic.Topology) {
 		d.refuse(Refusal{Code: "probe-uncertified", Cluster: p.site.name, Message: p.site.name + ": " + what, Hint: hint})
 	} else {
-		d.note(p.site.name + ": " + what + ". Before certificates are required, " + hint)
+		d.note(p.site.name + ": " + what + ". Before you make certificates mandatory, " + hint)
 	}
 }

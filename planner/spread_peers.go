@@ -43,7 +43,7 @@ func (r memberRules) checksAddress() bool {
 func (r memberRules) unfit(id regions.ReplicaID, own OwnCertificate, hosts ...string) []string {
 	var out []string
 	if lacks := notFor(leafOf(own.Shown), append(slices.Clone(hosts), loopback)); lacks != "" {
-		out = append(out, fmt.Sprintf("the certificate that %s shows to clients is not for %s", id, lacks))
+		out = append(out, fmt.Sprintf("the server certificate of %s is not valid for %s", id, lacks))
 	}
 	peer := leafOf(own.Peer)
 	if peer == nil || !r.checksPeers() {
@@ -51,10 +51,10 @@ func (r memberRules) unfit(id regions.ReplicaID, own OwnCertificate, hosts ...st
 	}
 	why := r.refusedCaller(id, peer)
 	if lacks := notFor(peer, hosts); lacks != "" {
-		why = "is not for " + lacks
+		why = "is not valid for " + lacks
 	}
 	if why != "" {
-		out = append(out, fmt.Sprintf("the certificate that %s shows to its peers %s", id, why))
+		out = append(out, fmt.Sprintf("the peer certificate of %s %s", id, why))
 	}
 	return out
 }
@@ -78,10 +78,10 @@ func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate)
 	}
 	switch host := Host(r.t, id); {
 	case r.start.Given(how.Cert) != "" && r.checksAddress():
-		return "is not the one with which it calls them (" + how.Cert + "), and nobody can see whether that has the name " + host
+		return "differs from its peer client certificate (" + how.Cert + "), so quorate cannot verify that the latter is valid for " + host
 	case r.start.Given(how.Cert) != "":
 	case r.checksAddress() && !slices.Contains(leaf.DNSNames, host):
-		return "has " + host + " only by a wildcard, by which members of other clusters do not let it in"
+		return "matches " + host + " only by a wildcard, which members in other clusters reject"
 	case !allows(how.Users, func(user string) bool { return user == leaf.Subject.CommonName }):
 		return "has a common name that " + how.Users + " does not allow"
 	case !allows(how.Names, func(name string) bool { return leaf.VerifyHostname(name) == nil }):
@@ -93,12 +93,12 @@ func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate)
 // needs says which names the certificates of a cluster's members need, beside those that they have. running are its present replicas.
 func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
 	all := "*." + cluster + "." + r.t.Spec.DNS.Zone
-	text := fmt.Sprintf("the certificate for clients needs %s and %s", all, loopback)
+	text := fmt.Sprintf("the server certificate must be valid for %s and %s", all, loopback)
 	switch {
 	case !r.checksPeers():
 		return text
 	case !r.checksAddress():
-		return text + ", and the one for peers " + all
+		return text + ", and the peer certificate for " + all
 	}
 	var hosts []string
 	for _, id := range running {
@@ -109,8 +109,9 @@ func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
 			hosts = append(hosts, Host(r.t, replica.ID))
 		}
 	}
-	return fmt.Sprintf("%s, and the one for peers %s (a wildcard does only with %s=true, which lets a certificate call from any address)",
-		text, strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "), r.start.Known.Running.TLS.Callers.AnyAddress[0])
+	return fmt.Sprintf("%s, and the peer certificate for %s (a wildcard works only with %s=true, which accepts a certificate from any "+
+		"address)", text, strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "),
+		r.start.Known.Running.TLS.Callers.AnyAddress[0])
 }
 
 // rulesIn returns those of a cluster's overlay.
@@ -132,7 +133,7 @@ func refuseMemberCertificates(pic *picture, d *draft) {
 		}
 		needs := rules.needs(s.name, Expected(s.state))
 		if slices.ContainsFunc(s.pools, func(p *pool) bool { return p.want > p.replicas() }) {
-			d.note("in " + s.name + ", " + needs + "; a new member gets no vote before it shows them")
+			d.note("in " + s.name + ", " + needs + "; a new member is not promoted to voter until it presents such certificates")
 		}
 		for _, id := range asked {
 			if id.Cluster == s.name {
@@ -144,20 +145,21 @@ func refuseMemberCertificates(pic *picture, d *draft) {
 
 func (r memberRules) refuse(d *draft, id regions.ReplicaID, own OwnCertificate, now, needs string) {
 	if own == (OwnCertificate{}) {
-		d.note(id.String() + " was not asked whether its certificates hold for its new name: `quorate apply` does that before any change")
+		d.note("the certificates of " + id.String() + " were not checked against its new hostname; `quorate apply` checks them before " +
+			"making changes")
 	}
 	if own.Unseen != "" {
 		d.refuse(Refusal{
 			Code: "certificate-unseen", Cluster: id.Cluster,
-			Message: id.String() + " did not show its certificates: " + regions.OneLine(own.Unseen),
-			Hint:    "quorate asks for them through the API server, and needs the right to pods/portforward (`quorate rbac`)",
+			Message: "cannot read the certificates served by " + id.String() + ": " + regions.OneLine(own.Unseen),
+			Hint:    "quorate reads them through the API server, which requires permission for pods/portforward (`quorate rbac`)",
 		})
 	}
 	for _, why := range r.unfit(id, own, now, Host(r.t, id)) {
 		d.refuse(Refusal{
 			Code: "certificate-names", Cluster: id.Cluster, Message: why,
-			Hint: "beside the names that they have, " + needs + ". Have the same authority issue them, and put them into the " +
-				"Secrets that the pods mount: members show them after a minute or two, without a restart",
+			Hint: "in addition to their current names, " + needs + ". Reissue them from the same CA and update the Secrets that the " +
+				"pods mount: members load them within about two minutes, without a restart",
 		})
 	}
 }

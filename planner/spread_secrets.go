@@ -127,15 +127,16 @@ func refuseMissingSecrets(pic *picture, d *draft) {
 			}
 		}
 		if len(unknown) > 0 {
-			d.note(fmt.Sprintf("%s: it was not seen whether namespace %s has Secret %s, without which no replica starts there", s.name,
+			d.note(fmt.Sprintf("%s: could not check whether namespace %s has Secret %s, which the pods need to start", s.name,
 				s.cluster.Namespace, strings.Join(unknown, ", ")))
 		}
 		if len(missing) > 0 {
 			d.refuse(Refusal{
 				Code: "secret-missing", Cluster: s.name,
-				Message: fmt.Sprintf("%s: namespace %s lacks Secret %s, which the pods need", s.name, s.cluster.Namespace,
+				Message: fmt.Sprintf("%s: namespace %s has no Secret %s, which the pods need to start", s.name, s.cluster.Namespace,
 					strings.Join(missing, ", ")),
-				Hint: "quorate copies no Secret: make it there, and the namespace first if there is none" + newCertificatesText(pic, s),
+				Hint: "quorate does not copy Secrets: create the Secret in that cluster, and the namespace first if necessary" +
+					newCertificatesText(pic, s),
 			})
 		}
 	}
@@ -146,10 +147,10 @@ func newCertificatesText(pic *picture, s *site) string {
 		return ""
 	}
 	if rules, found := rulesIn(pic, s); found {
-		return ". Have the same authorities issue the certificates: " + rules.needs(s.name, nil)
+		return ". Issue the certificates from the same CAs: " + rules.needs(s.name, nil)
 	}
-	return ". The certificate of these replicas has to be of the same authority as the others, and valid for " +
-		strings.Join(wildcards(pic.Topology, s.name), " ") + " too"
+	return ". The certificate of these replicas must come from the same CA as the others, and also be valid for " +
+		strings.Join(wildcards(pic.Topology, s.name), " ")
 }
 
 // wildcards returns names that cover all that the zone has for the replicas of these clusters.
@@ -206,13 +207,13 @@ func unfitOwn(pic *picture, id regions.ReplicaID, own OwnCertificate) string {
 		}
 	}
 	if len(lacks) > 0 {
-		return "is not for " + strings.Join(lacks, ", ")
+		return "is not valid for " + strings.Join(lacks, ", ")
 	}
 	for _, chain := range []string{own.File, own.Shown} { // replicas with either have to work together
 		held := certificates.Held{Trusted: own.Trusted, Chains: map[string]string{"": chain}}
 		if leaf := leafOf(chain); leaf != nil && own.Trusted != "" {
 			if why := held.Problem(certificates.Wanted{User: leaf.Subject.CommonName, Server: true}, nil, pic.Now); why != "" {
-				return regions.OneLine(why) + ", by the authorities in its files"
+				return regions.OneLine(why) + " (checked against the CAs mounted in the pod)"
 			}
 		}
 	}
@@ -239,8 +240,8 @@ func refuseOwnCertificates(pic *picture, d *draft) {
 		}
 	}
 	if len(unseen) > 0 {
-		d.note("it was not seen whether the certificates of " + joinIDs(unseen) + " hold for their new names: the run finds that out " +
-			"before any replica restarts")
+		d.note("could not check whether the certificates of " + joinIDs(unseen) + " are valid for their new hostnames; the run checks " +
+			"this before restarting any replica")
 	}
 }
 
@@ -258,9 +259,9 @@ func renewOwnHint(pic *picture, own OwnCertificate) string {
 	if by := pic.Profile.Certificates.IssuedBy; by != "" {
 		how = "`" + by + "`, or " + how
 	}
-	return "have the same authority issue one for " + strings.Join(words, " ") + " (" + how + "), and put it into the Secret that the " +
-		"pods mount. They have it after a minute or two; pods that copy their certificates as they start need `quorate restart` with the " +
-		"former topology"
+	return "issue a certificate for " + strings.Join(words, " ") + " from the same CA (" + how + "), and update the Secret that the " +
+		"pods mount. Pods receive it within about two minutes; pods that copy their certificates at startup need `quorate restart` with " +
+		"the previous topology"
 }
 
 // reloadOwn has the replicas read the renewed certificates that lie in their files.
@@ -272,8 +273,8 @@ func reloadOwn(pic *picture, d *draft) {
 	})
 	if len(stale) > 0 && len(pic.Profile.Certificates.Reload) > 0 {
 		d.link(Step{
-			ID: "reload", Kind: KindHook, Summary: "have " + joinIDs(stale) + " read the certificates again, without a restart",
-			Why: "those in their files hold for the new names", Payload: Payload{Hook: HookReload, Targets: stale},
+			ID: "reload", Kind: KindHook, Summary: "Reload the certificates of " + joinIDs(stale) + " (no restart)",
+			Why: "the mounted certificates are valid for the new hostnames", Payload: Payload{Hook: HookReload, Targets: stale},
 		})
 	}
 }

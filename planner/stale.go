@@ -32,7 +32,7 @@ func (s *Saved) MovedOffline(in Input) []Moved {
 	}
 	if !in.Profile.MatchesDigest(s.Basis.Profile) && !s.ofFormerProfile(in) {
 		out = append(out, Moved{
-			Code: "profile", Message: fmt.Sprintf("profile %s has changed (another version of quorate, or the profile was edited)",
+			Code: "profile", Message: fmt.Sprintf("profile %s has changed (different quorate version, or the profile was edited)",
 				in.Profile.Name),
 		})
 	}
@@ -68,14 +68,14 @@ func movedObjects(cluster string, before, after []RenderedDigest) []Moved {
 		delete(was, o.Object)
 		switch {
 		case !known:
-			moved(o.Object, "is in the overlay now, and was not before")
+			moved(o.Object, "was added to the overlay")
 		case digest != o.Digest:
-			moved(o.Object, "has changed in the overlay (because of the topology or the base)")
+			moved(o.Object, "has changed in the overlay (the topology or your manifests changed)")
 		}
 	}
 	for _, o := range before {
 		if _, gone := was[o.Object]; gone {
-			moved(o.Object, "is no longer in the overlay")
+			moved(o.Object, "was removed from the overlay")
 		}
 	}
 	return out
@@ -103,10 +103,11 @@ func Continue(s *Saved, in Input) (*Plan, []Moved) {
 		}
 	}
 	if was, is := s.Basis.DatabaseID, in.databaseID(); was != "" && was != is {
-		moved = append(moved, Moved{Code: "database", Message: fmt.Sprintf("the recorded database was %s and is now %s", was, orNone(is))})
+		moved = append(moved, Moved{Code: "database", Message: fmt.Sprintf("the recorded database ID was %s and is now %s", was,
+			orNone(is))})
 	}
 	if s.Promise.InForce && !fresh.Promise.InForce && len(fresh.Away()) == 0 {
-		moved = append(moved, Moved{Code: "database", Message: "a database had data when the plan was made, but none is found now"})
+		moved = append(moved, Moved{Code: "database", Message: "the database existed when the plan was saved, but can no longer be found"})
 	}
 	for _, change := range fresh.Objects {
 		moved = append(moved, s.movedChange(change)...)
@@ -136,14 +137,14 @@ func (s *Saved) movedSite(now *site) []Moved {
 	case was == nil:
 		return nil // the changed topology is reported already
 	case was.UID == "" && !s.Basis.Offline:
-		return []Moved{{"cluster", name, "it did not answer when the plan was made, but does now"}}
+		return []Moved{{"cluster", name, "the cluster was unreachable when the plan was saved, but is reachable now"}}
 	case was.UID != "" && was.UID != now.state.UID:
 		return []Moved{{
-			"cluster", name, fmt.Sprintf("context %q reaches another cluster: its UID was %s and is now %s", now.cluster.Context, was.UID,
-				now.state.UID),
+			"cluster", name, fmt.Sprintf("context %q points to a different cluster: the UID was %s and is now %s", now.cluster.Context,
+				was.UID, now.state.UID),
 		}}
 	case now.emptied && !was.Emptied && s.Basis.Offline: // if the plan was made online, the StatefulSets identify the cluster
-		return []Moved{{"cluster", name, "it had replicas, as the records in the other clusters say, but is empty now"}}
+		return []Moved{{"cluster", name, "the cluster is empty, but the other clusters' state ConfigMaps show that it had replicas"}}
 	}
 	var out []Moved
 	for _, p := range now.pools {
@@ -167,9 +168,9 @@ func movedPool(before PoolBasis, now *pool) string {
 	switch n := now.replicas(); {
 	case now.site.leaves && now.live == nil:
 	case before.UID != "" && now.live == nil:
-		return fmt.Sprintf("StatefulSet %s is gone", now.name)
+		return fmt.Sprintf("StatefulSet %s was deleted", now.name)
 	case before.UID != "" && now.live.UID != before.UID:
-		return fmt.Sprintf("StatefulSet %s was deleted and created again", now.name)
+		return fmt.Sprintf("StatefulSet %s was deleted and recreated", now.name)
 	case n < low, n > high:
 		return fmt.Sprintf("StatefulSet %s had %s and now has %d%s", now.name, replicaCount(before.Replicas), n,
 			ownersText(now.live.ReplicasManagers))
@@ -197,13 +198,13 @@ func (s *Saved) movedChange(now ObjectChange) []Moved {
 	case now.Action == ActionCreate && s.creates(now):
 		return nil
 	case now.Action == ActionCreate:
-		return moved("object", "is gone")
+		return moved("object", "was deleted")
 	case now.Action == ActionDelete && (was == nil || was.Action != ActionDelete):
-		return moved("object", "belongs to the deployment now and would be deleted")
+		return moved("object", "is now part of the deployment and would be deleted")
 	case now.Action == ActionDelete:
 		return nil
 	case now.Action == ActionTakeOver && !s.takesOver(now):
-		return moved("object", "is shared now: %s", now.Note)
+		return moved("object", "now has another field manager: quorate %s", now.Note)
 	}
 	var out []Moved
 	for _, f := range now.Fields {
@@ -235,7 +236,7 @@ func movedField(was *ObjectChange, now FieldChange) string {
 	path := regions.InLine(now.Path)
 	before, after := valueTexts(now.Before, now.After)
 	if was != nil && was.Action == ActionCreate {
-		return fmt.Sprintf("was created by someone else: %s is %s and would become %s", path, before, after)
+		return fmt.Sprintf("was created outside this plan: %s is %s and would become %s", path, before, after)
 	}
 	if was != nil {
 		for _, f := range was.Fields {
@@ -243,7 +244,7 @@ func movedField(was *ObjectChange, now FieldChange) string {
 			case f.Path != now.Path:
 			case !sameFieldValue(f.Path, f.After, now.After):
 				would, planned := valueTexts(now.After, f.After)
-				return fmt.Sprintf("%s would become %s, but the plan makes it %s", path, would, planned)
+				return fmt.Sprintf("%s would become %s, but the saved plan sets it to %s", path, would, planned)
 			case !sameFieldValue(f.Path, f.Before, now.Before):
 				once, present := valueTexts(f.Before, now.Before)
 				return fmt.Sprintf("%s was %s and is now %s", path, once, present)
@@ -274,7 +275,7 @@ func (s *Saved) movedDisruptions(fresh *Plan, in Input) []Moved {
 		for _, id := range step.Disrupts {
 			if !approved[id] && serving[id] {
 				out = append(out, Moved{
-					"disruption", id.Cluster, fmt.Sprintf("%s would be restarted now, which the plan does not do: %s", id.Pod(),
+					"disruption", id.Cluster, fmt.Sprintf("%s would now be restarted, which is not in the saved plan: %s", id.Pod(),
 						strings.TrimSuffix(step.Why, ".")),
 				})
 			}

@@ -21,7 +21,7 @@ func (s *Saved) movedCommands(fresh *Plan, in Input) []Moved {
 		reviewed := slices.ContainsFunc(s.Steps, func(was Step) bool { return was.ID == step.ID })
 		if step.Traits().Hook != "" && !reviewed {
 			out = append(out, Moved{
-				Code: "profile", Message: fmt.Sprintf("this version of quorate has a step that the plan does not have: %s (%s)",
+				Code: "profile", Message: fmt.Sprintf("this version of quorate adds a step that is not in the saved plan: %s (%s)",
 					step.Summary, step.Why),
 			})
 		}

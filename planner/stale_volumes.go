@@ -23,7 +23,7 @@ func (s *Saved) movedVolumes(fresh *Plan) []Moved {
 	for _, step := range fresh.Steps {
 		told := slices.ContainsFunc(out, func(m Moved) bool { return m.Cluster == step.Cluster })
 		if step.Traits().Resizes && !s.Resizes(step.Cluster) && !told {
-			out = append(out, Moved{"volume", step.Cluster, "a run would now " + step.Summary + ", which the plan does not do"})
+			out = append(out, Moved{"volume", step.Cluster, "step \"" + step.Summary + "\" is now needed, but is not in the saved plan"})
 		}
 	}
 	return out

@@ -17,20 +17,21 @@ func restart(pic *picture, d *draft) int {
 	}
 	doubt, started := pic.mayServe(), 0
 	if doubt != "" {
-		d.note("too few replicas are ready for a quorum, but it is not certain that the database does not serve: " + doubt +
-			". The missing replicas are started one at a time, and no other one is touched before all are back")
+		d.note("too few replicas are ready for a quorum, but the database may still be serving: " + doubt + ". The missing replicas are " +
+			"started one at a time, and no other replica is changed until all are ready")
 	}
 	before, together := d.before(), []string{}
 	for _, p := range pools {
 		started += p.members - p.replicas()
-		step := startTogether(p, p.replicas(), p.members, "the database does not serve, so nothing is risked")
+		step := startTogether(p, p.replicas(), p.members, "the database has no quorum, so starting them together is safe")
 		step.Payload.Missing = true
 		if doubt == "" {
 			together = append(together, d.add(step, before...))
 			continue
 		}
 		step.Summary += ", one at a time"
-		step.Why, step.Payload.Together, step.Payload.Condition = "nobody is taken down by it, and the others may need them", false, ""
+		step.Why, step.Payload.Together, step.Payload.Condition = "disrupts no running replica, and may be needed to regain quorum",
+			false, ""
 		d.link(step)
 	}
 	if doubt == "" {
@@ -50,8 +51,8 @@ func awaitRestarted(pic *picture, d *draft) {
 		}
 	}
 	d.link(Step{
-		ID: "restarted", Kind: KindWait, Summary: "wait until the database is back",
-		Why:     "none of its replicas can serve before most of them run",
+		ID: "restarted", Kind: KindWait, Summary: "Wait for the database to recover",
+		Why:     "no replica can become ready until a majority is running",
 		Payload: Payload{Condition: ConditionReady, Targets: down},
 	})
 	d.recovered(down...)
@@ -82,7 +83,7 @@ func startTogether(p *pool, from, to int, why string) Step {
 	}
 	return Step{
 		ID: p.site.name + "/restart/" + p.name, Kind: KindScale, Cluster: p.site.name, Region: p.site.region,
-		Summary: fmt.Sprintf("start %s of %s again", replicaCount(len(targets)), p.site.name), Why: why,
+		Summary: fmt.Sprintf("Start %s in %s again", replicaCount(len(targets)), p.site.name), Why: why,
 		Payload: Payload{Pool: p.name, Replicas: &to, Condition: ConditionRunning, Targets: targets, Together: true},
 	}
 }

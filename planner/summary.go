@@ -49,8 +49,8 @@ func preamble(pic *picture) []string {
 	}
 	var out []string
 	for _, namespace := range slices.Sorted(maps.Keys(clusters)) {
-		out = append(out, fmt.Sprintf("take Lease %s/%s in %s", namespace, regions.RecordName(pic.Topology.Metadata.Name),
-			strings.Join(clusters[namespace], ", ")))
+		out = append(out, fmt.Sprintf("Acquire the deployment lock (Lease %s/%s) in %s", namespace,
+			regions.RecordName(pic.Topology.Metadata.Name), strings.Join(clusters[namespace], ", ")))
 	}
 	return out
 }

@@ -23,7 +23,7 @@ func TakeUp(state regions.ClusterState, desired map[string]any, former Templates
 		return desired, nil
 	}
 	if problems := unfit(pods, desired); len(problems) > 0 {
-		return nil, fmt.Errorf("StatefulSet %s of %s cannot be made anew around its pods: %s", pool, state.Cluster,
+		return nil, fmt.Errorf("cannot recreate StatefulSet %s in %s and adopt its running pods: %s", pool, state.Cluster,
 			strings.Join(problems, "; "))
 	}
 	was := formerOf(state, pods, former[state.Cluster][pool])
@@ -104,17 +104,17 @@ func unfit(pods []regions.PodState, object map[string]any) []string {
 	var out []string
 	for _, pod := range pods {
 		if pod.Loose.Owner != "" {
-			out = append(out, fmt.Sprintf("%s belongs to %s", pod.ID, pod.Loose.Owner))
+			out = append(out, fmt.Sprintf("pod %s is owned by %s", pod.ID, pod.Loose.Owner))
 			continue
 		}
 		for _, key := range slices.Sorted(maps.Keys(SelectorOf(object))) {
 			if want := SelectorOf(object)[key]; pod.Loose.Labels[key] != want {
-				out = append(out, fmt.Sprintf("%s lacks label %s=%s", pod.ID, key, want))
+				out = append(out, fmt.Sprintf("pod %s is missing label %s=%s", pod.ID, key, want))
 			}
 		}
 		for _, name := range ClaimTemplatesOf(object) {
 			if claim := name + "-" + pod.ID.Pod(); !slices.Contains(pod.Loose.Claims, claim) {
-				out = append(out, fmt.Sprintf("%s does not mount volume claim %s", pod.ID, claim))
+				out = append(out, fmt.Sprintf("pod %s does not mount PVC %s", pod.ID, claim))
 			}
 		}
 	}
@@ -204,14 +204,15 @@ func refuseTakeUp(_ *picture, d *draft, s *site) {
 		if problems := unfit(pods, s.desiredSet(p.name)); len(problems) > 0 {
 			d.refuse(Refusal{
 				Code: "unfit-pods", Cluster: s.name,
-				Message: s.missingSet(p.name) + ", and the new one could not take up the pods that run on: " + strings.Join(problems, "; "),
-				Hint: labelsBack(s, pods, s.desiredSet(p.name)) + "have the topology, or the files that it names, give the StatefulSet " +
-					"the labels and volumes that these pods have",
+				Message: s.missingSet(p.name) + ", and a new StatefulSet could not adopt the orphaned pods: " + strings.Join(problems,
+					"; "),
+				Hint: labelsBack(s, pods, s.desiredSet(p.name)) + "change the topology or your manifests so that the StatefulSet " +
+					"matches the labels and volumes of these pods",
 			})
 			continue
 		}
-		d.note(fmt.Sprintf("%s, and %s run on without it: it is made anew around them, and restarts none of them by that",
-			s.missingSet(p.name), joinIDs(idsOf(pods))))
+		d.note(fmt.Sprintf("%s; it will be recreated and adopt the orphaned pods (%s) without restarting them", s.missingSet(p.name),
+			joinIDs(idsOf(pods))))
 	}
 	refuseOwned(d, s)
 }
@@ -234,7 +235,7 @@ func labelsBack(s *site, pods []regions.PodState, set map[string]any) string {
 	if len(out) == 0 {
 		return ""
 	}
-	return "put the labels back: " + strings.Join(out, "; ") + "; or "
+	return "restore the labels: " + strings.Join(out, "; ") + "; or "
 }
 
 func labelCommand(c regions.Cluster, id regions.ReplicaID, labels []string) string {
@@ -250,9 +251,9 @@ func refuseOwned(d *draft, s *site) {
 		case pod.Loose == nil || FindSet(s.state, pod.ID.Pool) == nil:
 		case pod.Loose.Owner != "":
 			d.refuse(Refusal{
-				Code: "unfit-pods", Cluster: s.name, Message: fmt.Sprintf("%s belongs to %s, not to StatefulSet %s", pod.ID,
+				Code: "unfit-pods", Cluster: s.name, Message: fmt.Sprintf("pod %s is owned by %s, not by StatefulSet %s", pod.ID,
 					pod.Loose.Owner, pod.ID.Pool),
-				Hint: "find out who made it; once it is gone, StatefulSet " + pod.ID.Pool + " makes its own",
+				Hint: "find out what created the pod; once it is deleted, StatefulSet " + pod.ID.Pool + " creates its own",
 			})
 		case len(pod.Loose.Lacks) > 0:
 			d.note(letGo(s.cluster, pod))
@@ -262,7 +263,7 @@ func refuseOwned(d *draft, s *site) {
 
 // letGo says that a pod lost a label, and how to put it back.
 func letGo(c regions.Cluster, pod regions.PodState) string {
-	return fmt.Sprintf("%s runs, but lost %s, by which its StatefulSet and its Service know it: put it back, %s",
+	return fmt.Sprintf("pod %s is running, but is missing label %s, which its StatefulSet and Service select on; to restore it: %s",
 		pod.ID, strings.Join(pod.Loose.Lacks, ", "), labelCommand(c, pod.ID, pod.Loose.Lacks))
 }
 

@@ -88,7 +88,7 @@ type Traits struct {
 	Open string
 	// Beside is its name in the line of the step that it belongs to, when a plan is shown.
 	Beside string
-	// End says how it ends replicas; it follows their number in a sentence.
+	// End is the verb for how it ends replicas; it follows "3 to" in a sentence.
 	End string
 }
 

@@ -29,7 +29,7 @@ const (
 	undoRestore  = "quorate region evacuate {names}"
 	undoEvacuate = "quorate region restore {names}"
 	undoUpdate   = "quorate rollback"
-	undoRelease  = "quorate release --take-back {names}"
+	undoRelease  = "quorate release --undo {names}"
 	undoHold     = "quorate release {names}"
 	undoTakeOver = "quorate release"
 	undoDestroy  = "quorate apply"
@@ -48,10 +48,10 @@ func undoings() []string {
 func undo(pic *picture, p *Plan) Undo {
 	final := p.Final()
 	if pic.Rotation == RotateFinish {
-		final = append(final, "clients with certificates of the former authority are refused from then on")
+		final = append(final, "client certificates from the old CA are rejected afterwards")
 	}
 	if at := slices.IndexFunc(p.Steps, Step.grows); at >= 0 && !pic.canMove() {
-		final = append(final, p.Steps[at].Summary+": quorate does not know how a member leaves this database")
+		final = append(final, p.Steps[at].Summary+": quorate cannot decommission members of this database")
 	}
 	if len(final) > 0 {
 		return Undo{Final: final}
@@ -110,7 +110,7 @@ func fill(command string, names []string) string {
 // undoBy returns the command together with what it depends on. A rollback needs a run on record that ended well with other
 // pod templates or numbers of replicas.
 func (pic *picture) undoBy(p *Plan, command string) Undo {
-	const putBack = "put the former values into the topology"
+	const putBack = "restore the previous values in the topology"
 	if change, byHand := strings.CutSuffix(command, formerValues); byHand {
 		if len(p.Objects) > 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return !pic.remade(p, o) }) {
 			return Undo{} // somebody else had changed something
@@ -121,7 +121,7 @@ func (pic *picture) undoBy(p *Plan, command string) Undo {
 		return Undo{Command: command}
 	}
 	if pic.GoesBack {
-		return Undo{Command: "quorate apply --again"}
+		return Undo{Command: "quorate apply --reapply"}
 	}
 	if why := oneWay(pic); why != "" {
 		return Undo{Final: []string{why}}
@@ -146,7 +146,7 @@ func oneWay(pic *picture) string {
 	for _, u := range upgrades(pic) {
 		before, after := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
 		if before != "" && semver.Compare(before, after) < 0 {
-			return pic.Profile.Name + " cannot go back to " + before + " once all replicas run " + after
+			return pic.Profile.Name + " cannot be downgraded to " + before + " once all replicas run " + after
 		}
 	}
 	return ""

@@ -13,8 +13,11 @@ func update(pic *picture, d *draft) {
 	position := due.updatedByRepair() // a replica whose update is put off is no canary
 	for i, r := range due.update {
 		step := updateStep(r, updateReason(r))
+		if position < pic.Topology.Spec.Rollout.Canary.Replicas {
+			step.Why = "canary; " + step.Why
+		}
 		if pic.Profile.Hooks.Handover != nil {
-			step.Why += "; if it leads, it first hands leadership to another replica"
+			step.Why += "; transfers leadership first if it is the leader"
 		}
 		if !updates(d, r.pool, step) {
 			continue
@@ -38,7 +41,7 @@ func updates(d *draft, p *pool, step Step) bool {
 		d.held[p] = true
 		return false
 	case d.held[p]:
-		d.putOff(step, "those of its StatefulSet with higher numbers come first")
+		d.putOff(step, "replicas with higher ordinals in the same StatefulSet must be updated first")
 		return false
 	}
 	d.lowered[p] = true
@@ -51,7 +54,7 @@ func updateStep(r replica, why string) Step {
 	id, ordinal, partition := r.id(), r.ordinal, r.ordinal
 	return Step{
 		ID: updateID(id), Kind: KindPartition, Cluster: id.Cluster, Region: r.pool.site.region,
-		Summary: "update " + id.String(), Why: why, Disrupts: []regions.ReplicaID{id},
+		Summary: "Update " + id.String(), Why: why, Disrupts: []regions.ReplicaID{id},
 		Payload: Payload{
 			Pool: id.Pool, Ordinal: &ordinal, Partition: &partition,
 			Targets: []regions.ReplicaID{id}, Condition: ConditionReady,
@@ -74,5 +77,5 @@ func updateReason(r replica) string {
 			return reason
 		}
 	}
-	return "it does not run the newest template"
+	return "the pod does not run the latest template"
 }

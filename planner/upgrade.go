@@ -26,13 +26,13 @@ func checkUpgrade(pic *picture, d *draft) {
 		case v.first != "":
 			d.refuse(Refusal{
 				Code:    "skipped-version",
-				Message: fmt.Sprintf("%s cannot be updated from %s straight to %s", title, from, to),
-				Hint:    fmt.Sprintf("update all replicas to %s first, and then go on", releaseOf(v.first)),
+				Message: fmt.Sprintf("%s cannot be upgraded directly from %s to %s", title, from, to),
+				Hint:    fmt.Sprintf("upgrade all replicas to %s first", releaseOf(v.first)),
 			})
 			continue
 		case v.unknown:
-			d.note(fmt.Sprintf("quorate does not know whether %s can be updated from %s straight to %s: look it up in the database's "+
-				"manual first", title, imageTag(u.from), imageTag(u.to)))
+			d.note(fmt.Sprintf("quorate does not know whether %s can be upgraded directly from %s to %s: check the database's "+
+				"documentation first", title, imageTag(u.from), imageTag(u.to)))
 		}
 		before, after := semver.MajorMinor(from), semver.MajorMinor(to)
 		if rules.Minor != "" && !told && before != "" && semver.Compare(before, after) < 0 {
@@ -45,9 +45,9 @@ func checkUpgrade(pic *picture, d *draft) {
 // releaseOf names the releases that will do as a stop on the way.
 func releaseOf(stop string) string {
 	if minor := semver.MajorMinor(stop); minor != stop {
-		return fmt.Sprintf("the newest %s (%s or later)", minor, stop)
+		return fmt.Sprintf("the latest %s release (%s or later)", minor, stop)
 	}
-	return "the newest " + stop
+	return "the latest " + stop + " release"
 }
 
 // upgrades returns the changes of the database's image that the plan brings, each once. They are computed from what each

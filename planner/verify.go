@@ -13,8 +13,8 @@ func checkHealth(pic *picture, d *draft, after string) {
 	}
 	interval := gateInterval(pic)
 	d.link(Step{
-		ID: id, Kind: KindProbe, Summary: "the database is healthy in all clusters",
-		Why: "asked twice, " + interval + " apart", Exposure: d.exposureBetween(),
+		ID: id, Kind: KindProbe, Summary: "Check database health in all clusters",
+		Why: "must pass twice, " + interval + " apart", Exposure: d.exposureBetween(),
 		Payload: Payload{Duration: interval},
 	})
 }
@@ -37,7 +37,7 @@ func soak(d *draft, after string, duration time.Duration) {
 		return
 	}
 	d.link(Step{
-		ID: after + "/soak", Kind: KindSoak, Summary: "all replicas stay ready for " + duration.String(), Exposure: d.exposureBetween(),
+		ID: after + "/soak", Kind: KindSoak, Summary: "Soak for " + duration.String(), Exposure: d.exposureBetween(),
 		Payload: Payload{Duration: duration.String()},
 	})
 }

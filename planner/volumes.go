@@ -104,8 +104,8 @@ func noteVolumes(pic *picture, d *draft) {
 		switch left := s.misfits(); {
 		case len(left) == 0:
 		case pic.NewDisks:
-			d.note(fmt.Sprintf("%s: %s not as the topology says: afterwards `quorate replace --all` gives one replica after the "+
-				"other a new disk", s.name, claimsAre(left)))
+			d.note(fmt.Sprintf("%s: %s not of the size or StorageClass in the topology; after this run, `quorate replace --all` moves "+
+				"the replicas to new volumes one at a time", s.name, claimsAre(left)))
 		case s.otherVolumes():
 			noteDenied(pic, d, s)
 		default:
@@ -116,34 +116,64 @@ func noteVolumes(pic *picture, d *draft) {
 		}
 	}
 	for _, size := range slices.Sorted(maps.Keys(larger)) {
-		d.note(fmt.Sprintf("volumes in %s have up to %s, which is more than new ones would get: %s; or, to move to smaller ones: quorate "+
-			"replace --all", strings.Join(larger[size], ", "), size, sizeLine(pic, size, larger[size])))
+		d.note(fmt.Sprintf("existing volumes in %s are larger (up to %s) than new volumes would be: %s; or, to migrate to smaller "+
+			"volumes: quorate replace --all", strings.Join(larger[size], ", "), size, sizeLine(pic, size, larger[size])))
 	}
 }
 
 // noteMisfits is for a cluster whose StatefulSets have the templates of the topology.
 func noteMisfits(pic *picture, d *draft, s *site) {
 	if class := s.volumes(regions.OtherClass); len(class) > 0 {
-		d.note(fmt.Sprintf("%s: %s not in class %s yet: quorate replace --all", s.name, claimsAre(class), class[0].Want.Class))
+		d.note(fmt.Sprintf("%s: %s not in StorageClass %s yet; to migrate: quorate replace --all", s.name, claimsAre(class),
+			class[0].Want.Class))
 	}
 	for _, r := range growthRefusals(pic, s) {
-		d.note(r.Message + "; " + strings.Replace(r.Hint, newDisksWay, "move to new disks: quorate replace --all", 1))
+		d.note(r.Message + "; " + strings.Replace(r.Hint, newDisksWay, "migrate to new volumes: quorate replace --all", 1))
 	}
 	noteDenied(pic, d, s)
 }
 
 func noteDenied(pic *picture, d *draft, s *site) {
 	if small := s.volumes(regions.TooSmall); len(small) > 0 && pic.Offers[s.name].Denied {
-		d.note(fmt.Sprintf("%s: %s smaller than the topology says, and these credentials may not ask whether that can be changed: see "+
-			"`quorate rbac --mode resize`", s.name, claimsAre(small)))
+		d.note(fmt.Sprintf("%s: %s smaller than the topology specifies, and you lack permission to check whether expansion is possible; "+
+			"see `quorate rbac --mode resize`", s.name, claimsAre(small)))
 	}
 }
 
-// noteKeptVolumes says that a rollback leaves the volumes as they are.
+// noteKeptVolumes says that a rollback leaves the volumes as they are. It looks at the PVCs too, since an interrupted expansion has
+// changed only those.
 func noteKeptVolumes(pic *picture, d *draft) {
-	if slices.ContainsFunc(pic.sites, func(s *site) bool { return s.keepsVolumes }) {
-		d.note("that run had volumes of another size or class: they stay as they are now")
+	if !pic.GoesBack {
+		return
 	}
+	clusters := map[string][]string{} // by what stays in them
+	var others []string
+	for _, s := range pic.sites {
+		if large := expandedSince(pic, s); len(large) > 0 {
+			sizes := fmt.Sprintf("%s (the earlier topology specifies %s)", largest(large), large[0].Want.Size)
+			clusters[sizes] = append(clusters[sizes], s.name)
+		} else if s.keepsVolumes {
+			others = append(others, s.name)
+		}
+	}
+	for _, sizes := range slices.Sorted(maps.Keys(clusters)) {
+		d.note(fmt.Sprintf("the volume expansion is not rolled back, because volumes cannot shrink: the PVCs in %s stay at %s",
+			enumerate(clusters[sizes]), sizes))
+	}
+	if len(others) > 0 {
+		d.note("volumes are not rolled back: the PVCs in " + enumerate(others) + " keep their current size and StorageClass, which " +
+			"differ from the earlier topology")
+	}
+}
+
+// expandedSince returns the volumes of a cluster that are larger than in the topology that a rollback restores.
+func expandedSince(pic *picture, s *site) []regions.Volume {
+	earlier := site{desired: pic.Desired[s.name]} // keepVolumes has changed the site's own
+	var out []regions.Volume
+	for _, p := range s.pools {
+		out = append(out, regions.VolumesIn(s.state, p.name, p.want, regions.VolumesOf(earlier.desiredSet(p.name)))...)
+	}
+	return slices.DeleteFunc(out, func(v regions.Volume) bool { return v.Fit() != regions.TooLarge })
 }
 
 // sizeLine says what to write so that the topology has a size in these clusters.
@@ -151,9 +181,9 @@ func sizeLine(pic *picture, size string, clusters []string) string {
 	shared := len(clusters) == len(pic.sites) && !slices.ContainsFunc(pic.sites, func(s *site) bool { return s.cluster.Storage.Size != "" })
 	switch {
 	case pic.Topology.Spec.Base != "":
-		return fmt.Sprintf("write `storage: %s` into the volumeClaimTemplates of spec.base", size)
+		return fmt.Sprintf("set `storage: %s` in the volumeClaimTemplates of spec.base", size)
 	case shared:
-		return fmt.Sprintf("write `size: %s` under spec.storage", size)
+		return fmt.Sprintf("set `size: %s` under spec.storage", size)
 	}
-	return fmt.Sprintf("write `storage: {size: %s}` for %s", size, enumerate(clusters))
+	return fmt.Sprintf("set `storage: {size: %s}` for %s", size, enumerate(clusters))
 }

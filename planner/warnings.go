@@ -20,7 +20,7 @@ func judgeWarnings(pic *picture, d *draft) {
 			if o.PodsRefused != "" && (makesPods(s, o) || remakesPods(o, changes)) {
 				d.refuse(Refusal{
 					Code: "pods-refused", Cluster: s.name,
-					Message: fmt.Sprintf("%s: namespace %s takes no pods of %s: %s", s.name, o.Ref.Namespace, o.Ref, o.PodsRefused),
+					Message: fmt.Sprintf("%s: namespace %s would reject the pods of %s: %s", s.name, o.Ref.Namespace, o.Ref, o.PodsRefused),
 					Hint:    securityHint(pic.Topology, s),
 				})
 				continue
@@ -64,14 +64,14 @@ func remakesPods(o regions.ObjectState, change *ObjectChange) bool {
 
 // securityHint says what to do if the rules of a namespace reject the pods.
 func securityHint(t *regions.Topology, s *site) string {
-	return fmt.Sprintf("%s; to see what it enforces: kubectl --context %s get namespace %s --show-labels",
+	return fmt.Sprintf("%s; to see the namespace's Pod Security level: kubectl --context %s get namespace %s --show-labels",
 		t.SecurityHint(), ShellWord(s.cluster.Context), s.cluster.Namespace)
 }
 
 // stopsPods says what to do about a warning that means that pods will not start. It is empty for all other warnings.
 func stopsPods(t *regions.Topology, s *site, text string) string {
 	if strings.Contains(text, "fractional byte value") && !strings.Contains(text, "[storage]") { // see refuseFractionalSizes
-		return "write whole bytes, such as 512Mi: the suffix m means a thousandth"
+		return "use a whole number of bytes, such as 512Mi: the suffix m means one thousandth"
 	}
 	violated := regexp.MustCompile(`would violate PodSecurity "([a-z]+):`).FindStringSubmatch(text)
 	if violated == nil || podSecurity(s) != violated[1] {

@@ -136,7 +136,7 @@ func (c *changed) byStep(s Step) {
 	switch kind {
 	case "", regions.ChangeStorage, regions.ChangeListed: // the list only where nothing else changes
 	case regions.ChangeDrilled:
-		c.add(regions.Change{Kind: kind, To: s.Summary})
+		c.add(regions.Change{Kind: kind, To: lowerFirst(s.Summary)})
 	default:
 		c.add(regions.Change{Kind: kind, Where: whereOf(kind, s)})
 	}

@@ -18,7 +18,7 @@ func takeOutLeavers(pic *picture, d *draft) {
 	}
 	if p := d.plan.Promise; p.AtRest.Survives[regions.FailureRegion] && p.Failure != regions.FailureRegion &&
 		!regions.DeclaredLayout(pic.Topology).Exposure(nil).Survives[regions.FailureRegion] {
-		d.note("the database survives the loss of a region now, and will not afterwards: to have such plans refused, write " +
+		d.note("the database tolerates the loss of a region now, but will not after this plan; to refuse such plans, set " +
 			"survive.failure: region")
 	}
 	expel(pic, d)
@@ -41,15 +41,16 @@ func mayTakeOut(pic *picture, d *draft) bool {
 	for _, l := range pic.leavers {
 		if l.lost && !pic.canMove() {
 			d.refuse(Refusal{
-				Code: "scale-in", Cluster: l.Name, Message: l.Name + " does not answer, and its replicas may be members of the database",
+				Code: "scale-in", Cluster: l.Name, Message: "cluster " + l.Name + " is unreachable, and its replicas may still be " +
+					"database members",
 				Hint: putBack(l.Name) + "; " + pic.whyNoRemoval(),
 			})
 		}
 	}
 	if len(d.plan.Refusals) == before && (leaversDepart(pic) && pic.lacksReplicas() || len(expelled(pic)) > 0 && !stayersServe(pic)) {
 		d.refuse(Refusal{
-			Code: "replicas-down", Message: "the replicas that stay have to be brought back before a cluster leaves",
-			Hint: putBack(namesOf(pic.leavers)...) + " and apply; then take it out again",
+			Code: "replicas-down", Message: "cannot remove a cluster while replicas in the remaining clusters are down or missing",
+			Hint: putBack(namesOf(pic.leavers)...) + " and apply; then remove it again",
 		})
 	}
 	return len(d.plan.Refusals) == before
@@ -61,12 +62,13 @@ func refuseUnseen(pic *picture, d *draft) {
 		switch {
 		case s.leaves && s.absent == Silent:
 			d.refuse(Refusal{
-				Code: "silent-cluster", Cluster: s.name, Message: s.name + " is to leave, and cannot be reached",
-				Hint: fmt.Sprintf("wait until context %s reaches it; or, if it is gone for good, have its members expelled: quorate apply "+
-					"--without %s; or %s", ShellWord(regions.InLine(s.cluster.Context)), s.region, putBack(s.name)),
+				Code: "silent-cluster", Cluster: s.name, Message: "cannot remove cluster " + s.name + ": it is unreachable",
+				Hint: fmt.Sprintf("wait until context %s is reachable; or, if the cluster is permanently lost, force the removal of its "+
+					"members: quorate apply --exclude-region %s; or %s", ShellWord(regions.InLine(s.cluster.Context)), s.region,
+					putBack(s.name)),
 			})
 		case s.away():
-			d.refuseAway([]string{s.name}, "", "a cluster leaves only while all others can be seen, and "+d.plan.whyAway())
+			d.refuseAway([]string{s.name}, "", "removing a cluster requires all other clusters to be available, but "+d.plan.whyAway())
 			return
 		}
 	}
@@ -81,8 +83,8 @@ func refuseLastVotes(pic *picture, d *draft, lost leaver) {
 	if lacking := regions.StandingNow(pic.wide, pic.answers).Lacking(answers); lacking != nil || !pic.initialised {
 		d.refuse(Refusal{
 			Code: "no-majority", Cluster: lost.Name,
-			Message: fmt.Sprintf("%s cannot be reached, and the clusters that stay cannot decide without it", lost.Name),
-			Hint:    putBack(lost.Name) + ", and go on with --without " + lost.Region + " until it answers",
+			Message: fmt.Sprintf("cluster %s is unreachable, and the remaining clusters do not form a lock quorum without it", lost.Name),
+			Hint:    putBack(lost.Name) + ", and use --exclude-region " + lost.Region + " until it is reachable",
 		})
 	}
 }
@@ -135,8 +137,8 @@ func expel(pic *picture, d *draft) {
 		}
 	}
 	d.link(Step{
-		ID: "expel", Kind: KindExpel, Summary: "take the members of " + enumerate(clusters) + " out of the database",
-		Why: "none of them is known to run, so that none hands anything over", Exposure: d.regroup(pic, nil, ids),
+		ID: "expel", Kind: KindExpel, Summary: "Remove the members in " + enumerate(clusters) + " from the database",
+		Why: "none of them is known to be running, so they cannot transfer data or leadership first", Exposure: d.regroup(pic, nil, ids),
 		Payload: Payload{Leavers: clusters},
 	})
 	checkHealth(pic, d, "expel")
@@ -149,13 +151,13 @@ func withdraw(pic *picture, d *draft, s *site) {
 		{APIVersion: "v1", Kind: "ConfigMap", Namespace: s.cluster.Namespace, Name: regions.RecordName(d.plan.Deployment)},
 	})
 	d.goes(s, refs)
-	why := "with its lock; its namespace and its disks stay"
+	why := "also deletes the Lease; the namespace and volumes are kept"
 	if pic.Topology.IssuesCertificates() {
-		why = "with its lock and its key of the certificate authority; its namespace and its disks stay"
+		why = "also deletes the Lease and this cluster's copy of the CA key; the namespace and volumes are kept"
 	}
 	d.link(Step{
 		ID: s.name + "/withdraw", Kind: KindWithdraw, Cluster: s.name, Region: s.region,
-		Summary: fmt.Sprintf("delete %s from %s", count(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
+		Summary: fmt.Sprintf("Delete %s from %s", count(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
 	})
 	if len(s.state.Claims)+len(s.state.Kept) > 0 {
 		d.note(s.name + ": its PVs are retained, and `quorate volumes` keeps listing them with the commands that delete them")
@@ -198,26 +200,26 @@ func leftBehind(pic *picture, s *site) []regions.ObjectRef {
 func forget(pic *picture, d *draft, l leaver) {
 	step := Step{
 		ID: l.Name + "/forget", Kind: KindForget, Cluster: l.Name, Region: l.Region,
-		Summary: "take " + l.Name + " off the records of the other clusters", Why: "a cluster that gets its name later is a new one",
+		Summary: "Remove " + l.Name + " from the other clusters' state ConfigMaps", Why: "a cluster added later under this name is " +
+			"treated as new",
 	}
 	if pic.Topology.NameServerInCluster() != nil {
-		step.Summary += ", and end its tokens there"
+		step.Summary += " and revoke its tokens"
 	}
 	d.link(step)
 	switch {
 	case l.lost:
 		d.note(lostText(pic, l))
 	case l.Untouched != "" && pic.initialised && !pic.canMove():
-		d.note(l.Name + ": " + l.Untouched + ". If the database still has members there, take them out with its own tools")
+		d.note(l.Name + ": " + l.Untouched + ". If the database still has members there, remove them with the database's own tools")
 	}
 }
 
 func lostText(pic *picture, l leaver) string {
-	text := []string{fmt.Sprintf("nothing is deleted in %s, since it cannot be reached (%s). If it comes back, delete namespace %s there",
-		l.Name, regions.OneLine(l.Untouched), l.Namespace)}
+	text := []string{fmt.Sprintf("nothing is deleted in cluster %s, because it is unreachable (%s). If it recovers, delete namespace %s "+
+		"there", l.Name, regions.OneLine(l.Untouched), l.Namespace)}
 	if pic.Topology.IssuesCertificates() {
-		text = append(text, "It may have the key of the certificate authority: if others could get at that, run "+
-			"`quorate certs rotate --ca`")
+		text = append(text, "The cluster may still hold the CA key: if that key could be compromised, run `quorate certs rotate --ca`")
 	}
 	return strings.Join(text, ". ")
 }

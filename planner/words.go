@@ -27,9 +27,9 @@ func doNot(n int) string {
 
 func waits(n int) string {
 	if n == 1 {
-		return "1 replica waits"
+		return "1 replica stays"
 	}
-	return fmt.Sprintf("%d replicas wait", n)
+	return fmt.Sprintf("%d replicas stay", n)
 }
 
 func isAre(n int) string {
@@ -46,11 +46,12 @@ func itThem(n int) string {
 	return "them"
 }
 
-func areBack(ids []regions.ReplicaID) string {
-	if len(ids) == 1 {
-		return " is back"
+// lowerFirst returns a step's summary as a part of a sentence.
+func lowerFirst(summary string) string {
+	if summary == "" {
+		return ""
 	}
-	return " are back"
+	return strings.ToLower(summary[:1]) + summary[1:]
 }
 
 func joinIDs(ids []regions.ReplicaID) string {
@@ -84,7 +85,7 @@ func ownersText(managers []string) string {
 	if len(others) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (replicas is owned by %s)", strings.Join(others, ", "))
+	return fmt.Sprintf(" (spec.replicas is managed by %s)", strings.Join(others, ", "))
 }
 
 func instant(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const correctContext = "correct the context of this cluster in the topology or in the kubeconfig"
+const correctContext = "correct this cluster's context in the topology or in the kubeconfig"
 
 // Stranger is a Kubernetes cluster that answers although the records have another one. quorate cannot see whether the context
 // is wrong or the cluster was rebuilt; a person can tell by these facts.
@@ -82,20 +82,20 @@ func (in Input) notRecorded(c regions.Cluster, state regions.ClusterState, recor
 	stranger := Stranger{UID: state.UID, Recorded: recorded, APIServer: state.APIServer, Regions: nodeRegions(state), Empty: state.Empty()}
 	return Refusal{
 		Code: "wrong-cluster", Cluster: c.Name, Stranger: &stranger,
-		Message: fmt.Sprintf("context %q reaches a cluster with UID %s (%s), but %s was recorded (in %s) with UID %s",
-			c.Context, state.UID, stranger.place(state), c.Name, where, recorded),
+		Message: fmt.Sprintf("context %q points to a different cluster: it has UID %s (%s), but the state ConfigMap in %s records %s "+
+			"with UID %s", c.Context, state.UID, stranger.place(state), where, c.Name, recorded),
 		Hint: in.identityHint(c, state, recorded, states),
 	}
 }
 
 // place says where the cluster is, in terms that people know.
 func (s Stranger) place(state regions.ClusterState) string {
-	nodes := "its nodes have no region"
+	nodes := "its nodes have no region label"
 	switch {
 	case len(s.Regions) > 0:
 		nodes = "its nodes are in " + enumerate(s.Regions)
 	case slices.Contains(state.NotLooked, "nodes"):
-		nodes = "its nodes may not be read"
+		nodes = "no permission to list its nodes"
 	case len(state.Nodes) == 0:
 		nodes = "it has no nodes"
 	}
@@ -120,13 +120,13 @@ func nodeRegions(state regions.ClusterState) []string {
 func (in Input) identityHint(c regions.Cluster, state regions.ClusterState, recorded string, states []regions.ClusterState) string {
 	switch {
 	case !mayBeRebuilt(state, recorded):
-		return fmt.Sprintf("%s; a cluster that was rebuilt would be empty, and this one has %s of %s", correctContext, contents(state),
-			in.Topology.Metadata.Name)
+		return fmt.Sprintf("%s; a rebuilt cluster would be empty, but this cluster has %s of deployment %s", correctContext,
+			contents(state), in.Topology.Metadata.Name)
 	case in.Topology.DeclaresMembers() && regions.HoldsData(in.Topology, states):
-		return correctContext + "; if the cluster was rebuilt, its members are lost: to replace them, write " + dynamicLine +
-			" under spec first"
+		return correctContext + "; if the cluster was rebuilt, its members are lost: to replace them, first add " + dynamicLine +
+			" under spec"
 	}
-	return fmt.Sprintf("%s; only if the context is right, and this Kubernetes cluster was rebuilt, say so: quorate %s --rebuilt %s",
+	return fmt.Sprintf("%s; only if the context is correct and this Kubernetes cluster was rebuilt, run: quorate %s --rebuilt %s",
 		correctContext, in.bringsBack(c.Name), c.Name)
 }
 
@@ -142,12 +142,12 @@ func (in Input) bringsBack(cluster string) string {
 func contents(state regions.ClusterState) string {
 	var out []string
 	if state.Record.Exists {
-		out = append(out, "the record")
+		out = append(out, "the state ConfigMap")
 	}
 	for _, part := range []struct {
 		n    int
 		noun string
-	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.Pods), "pod"}, {len(state.Claims), "volume claim"}} {
+	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.Pods), "pod"}, {len(state.Claims), "PVC"}} {
 		if part.n > 0 {
 			out = append(out, count(part.n, part.noun))
 		}
@@ -165,7 +165,7 @@ func sharesNamespace(t *regions.Topology, c regions.Cluster, state regions.Clust
 		}
 		out = append(out, Refusal{
 			Code: "wrong-cluster", Cluster: c.Name,
-			Message: fmt.Sprintf("contexts %q and %q reach the same cluster (UID %s), where %s and %s would share namespace %s",
+			Message: fmt.Sprintf("contexts %q and %q point to the same cluster (UID %s), where %s and %s would share namespace %s",
 				c.Context, other.Context, state.UID, c.Name, other.Name, c.Namespace),
 			Hint: correctContext,
 		})
