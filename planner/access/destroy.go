@@ -9,7 +9,7 @@ func (b *needs) destroy() {
 		b.slices()
 	}
 	b.follow()
-	const why = "what quorate made, to take it out again"
+	const why = "to delete the objects that quorate created"
 	for _, ref := range b.site.Owned {
 		if p := placeOf(ref); !kept(p.kind) {
 			b.add(why, false, p.group, p.resource, p.namespace, ref.Name, "get", "delete")
@@ -20,7 +20,7 @@ func (b *needs) destroy() {
 			b.add(why, false, p.group, p.resource, p.namespace, p.name, "get", "delete")
 		}
 	}
-	b.here("the run's number on each StatefulSet, and its end", apps, "statefulsets", "", "get", "patch", "delete")
+	b.here("to annotate each StatefulSet with the run's lock epoch, and to delete it", apps, "statefulsets", "", "get", "patch", "delete")
 	if b.site.Inside {
 		made := regions.PublisherObjects(b.site.Deployment, b.site.Namespace)
 		for _, other := range b.site.Others {
@@ -39,14 +39,14 @@ func (b *needs) destroy() {
 // destroyData adds the rights to delete the data too, and to see whether the namespaces are empty.
 func (b *needs) destroyData() {
 	b.destroy()
-	b.here("the data", core, "persistentvolumeclaims", "", "get", "delete")
+	b.here("to delete the data volumes", core, "persistentvolumeclaims", "", "get", "delete")
 	b.listVolumes()
 	b.forgotten()
-	const empty = "to delete a namespace that quorate made, once nothing is in it; without it the namespace stays"
+	const empty = "to delete a namespace that quorate created, once it is empty; without this permission the namespace is kept"
 	namespaces := []string{b.site.Namespace}
 	if b.site.KeepsCA {
 		ca := regions.CAName(b.site.Deployment)
-		b.add("the key that signs the certificates", false, core, "secrets", ca, ca, "get", "delete")
+		b.add("to delete the CA's private key", false, core, "secrets", ca, ca, "get", "delete")
 		namespaces = append(namespaces, ca)
 	}
 	for _, namespace := range namespaces {
@@ -58,16 +58,18 @@ func (b *needs) destroyData() {
 // forgotten adds the rights to delete what a destroy keeps so that the database can come back, except its disks and its authority.
 func (b *needs) forgotten() {
 	record, certificates := regions.RecordName(b.site.Deployment), regions.CertificatesName(b.site.Deployment)
-	b.here("the deployment's record", core, "configmaps", record, "delete")
+	b.here("to delete the state ConfigMap", core, "configmaps", record, "delete")
 	b.memberList("delete")
-	b.here("the lock", coordination, "leases", record, "delete")
-	b.here("which writer of the zones leads", coordination, "leases", regions.WriterName(b.site.Deployment), "get", "delete")
+	b.here("to delete the deployment lock", coordination, "leases", record, "delete")
+	b.here("to delete the leader election Lease of quorate dns sync", coordination, "leases", regions.WriterName(b.site.Deployment),
+		"get", "delete")
 	if b.site.Secure {
-		b.here("the certificates of the replicas", core, "secrets", certificates, "get", "delete")
-		b.here("the certificates of the replicas, without their keys", core, "configmaps", certificates, "delete")
+		b.here("to delete the replicas' certificates", core, "secrets", certificates, "get", "delete")
+		b.here("to delete the replicas' public certificates", core, "configmaps", certificates, "delete")
 	}
 	for _, file := range b.site.CertificatesIssued {
-		const why = "the certificates that cert-manager issued, with their keys; without it they stay, and the namespace with them"
+		const why = "to delete the certificates and private keys issued by cert-manager; without this permission they and their " +
+			"namespace are kept"
 		b.add(why, true, core, "secrets", b.site.Namespace, regions.IssuedName(b.site.Deployment, file), "get", "delete")
 		b.add(why, true, core, "secrets", b.site.Namespace, regions.FilledName(b.site.Deployment, file), "get", "delete")
 	}

@@ -10,18 +10,22 @@ func (b *needs) drill() {
 	b.slices()
 	b.lock()
 	name := regions.DrillName(b.site.Deployment)
-	b.here("what ends a drill if quorate cannot (RBAC cannot limit a create to a name)", batch, "jobs", "", "create")
-	b.here("what ends a drill if quorate cannot", batch, "jobs", name, "get", "patch", "delete")
-	b.here("what keeps pods away (RBAC cannot limit a create to a name)", core, "resourcequotas", "", "create")
-	b.here("what keeps pods away", core, "resourcequotas", name, "delete")
-	b.here("what cuts pods off (RBAC cannot limit a create to a name)", networking, "networkpolicies", "", "create")
-	b.here("what cuts pods off", networking, "networkpolicies", name, "delete")
-	b.here("policies that would let pods through all the same", networking, "networkpolicies", "", "list")
+	b.here("to create the Job that reverts a drill if quorate is interrupted (RBAC cannot restrict create by name)", batch, "jobs", "",
+		"create")
+	b.here("to manage the Job that reverts a drill if quorate is interrupted", batch, "jobs", name, "get", "patch", "delete")
+	b.here("to create the ResourceQuota that blocks pod creation during a drill (RBAC cannot restrict create by name)", core,
+		"resourcequotas", "", "create")
+	b.here("to delete the ResourceQuota that blocks pod creation during a drill", core, "resourcequotas", name, "delete")
+	b.here("to create the NetworkPolicy that isolates pods during a drill (RBAC cannot restrict create by name)", networking,
+		"networkpolicies", "", "create")
+	b.here("to delete the NetworkPolicy that isolates pods during a drill", networking, "networkpolicies", name, "delete")
+	b.here("to find NetworkPolicies that would still allow the traffic", networking, "networkpolicies", "", "list")
 	for _, r := range [][2]string{{core, "services"}, {discovery, "endpointslices"}} {
-		b.add("the addresses of the API server, for api-loss", true, r[0], r[1], "default", "kubernetes", "get")
+		b.add("to read the API server's addresses for the api-loss drill", true, r[0], r[1], "default", "kubernetes", "get")
 	}
-	b.here("to try whether pods are kept away, and to have them made anew afterwards", core, "pods", "", "create")
-	b.here("the replicas that a drill strikes", core, "pods", "", "get", "delete")
-	b.here("the run's number on each StatefulSet, and to have controllers make pods again at once", apps, "statefulsets", "", "get",
+	b.here("to test that pod creation is blocked, and to have the pods recreated afterwards", core, "pods", "", "create")
+	b.here("to delete the pods that a drill targets", core, "pods", "", "get", "delete")
+	b.here("to annotate each StatefulSet with the run's lock epoch, and to make its controller recreate pods immediately", apps,
+		"statefulsets", "", "get",
 		"patch")
 }

@@ -9,9 +9,9 @@ func (b *needs) leave() {
 	b.lock()
 	b.forgotten()
 	b.memberList("update")
-	b.here("the lock (RBAC cannot limit a create to a name)", coordination, "leases", "", "create")
+	b.here("to create the deployment lock (RBAC cannot restrict create by name)", coordination, "leases", "", "create")
 	if ca := regions.CAName(b.site.Deployment); b.site.Secure && !b.site.BringsCertificates {
-		b.add("whether it has the key that signs the certificates", false, core, "secrets", "", ca, "get")
-		b.add("that key, if it has it", true, core, "secrets", ca, ca, "delete")
+		b.add("to check whether this cluster holds the CA's private key", false, core, "secrets", "", ca, "get")
+		b.add("to delete the CA's private key, if this cluster holds it", true, core, "secrets", ca, ca, "delete")
 	}
 }

@@ -6,14 +6,14 @@ import "quorate.dev/quorate/regions"
 // plan may have to issue new ones. With certificates of the user's own, a plan lists CronJobs instead.
 func (b *needs) secret() {
 	if b.site.Secure {
-		b.add("whether the pods get the certificates that are on record", true, core, "secrets", b.site.Namespace,
+		b.add("to check that the pods mount the recorded certificates", true, core, "secrets", b.site.Namespace,
 			regions.CertificatesName(b.site.Deployment), "get")
 	}
 	if b.site.OwnCertificates {
 		b.add("to detect CronJobs that rotate the certificates", true, batch, "cronjobs", b.site.Namespace, "", "list")
 	}
 	if b.site.Inside {
-		b.add("which of the name server's credentials are due", true, core, "secrets", b.site.Namespace,
+		b.add("to check which DNS server credentials are due for renewal", true, core, "secrets", b.site.Namespace,
 			regions.CredentialsName(b.site.Deployment), "get")
 	}
 }
@@ -21,14 +21,15 @@ func (b *needs) secret() {
 // accounts adds what is created beside the overlay when a cluster gets its first token. The other rights of these accounts are
 // also granted by the overlay's own Role.
 func (b *needs) accounts() {
-	const why = "an account for the name server of each other cluster, so that its credentials can be ended alone; without it they " +
-		"share one"
+	const why = "to give each other cluster's DNS server its own ServiceAccount, so that its credentials can be revoked separately; " +
+		"without this permission they share one ServiceAccount"
 	made := regions.PublisherObjects(b.site.Deployment, b.site.Namespace)
 	for _, other := range b.site.Others {
 		made = append(made, regions.HolderObjects(b.site.Deployment, b.site.Namespace, other)...)
 		name := regions.NameServerAccount(b.site.Deployment, other)
 		b.add(why, true, core, "serviceaccounts/token", b.site.Namespace, name, "create")
-		b.add("to end them: quorate dns credentials --revoke", true, core, "serviceaccounts", b.site.Namespace, name, "get", "delete")
+		b.add("to revoke DNS server credentials (quorate dns credentials --revoke)", true, core, "serviceaccounts", b.site.Namespace,
+			name, "get", "delete")
 	}
 	for _, object := range made {
 		p := placeOf(refOf(object))

@@ -48,65 +48,71 @@ func (b *needs) here(why, group, resource, name string, verbs ...string) {
 
 // identify adds what it takes to tell which cluster this is, and what it is like.
 func (b *needs) identify() {
-	b.add("the cluster's identity, so that a wrong context is noticed", false, core, "namespaces", "", systemNamespace, "get")
-	b.add("whether the cluster is a sandbox", true, core, "configmaps", "", sandboxMark, "get")
-	b.add("the zones of the nodes; without it quorate trusts the zones in the topology", true, core, "nodes", "", "", "list")
-	b.here("whether the namespace exists", core, "namespaces", b.site.Namespace, "get")
+	b.add("to read the cluster's UID and detect a wrong context", false, core, "namespaces", "", systemNamespace, "get")
+	b.add("to check whether the cluster is a sandbox", true, core, "configmaps", "", sandboxMark, "get")
+	b.add("to read the nodes' availability zones; without this permission quorate relies on the zones in the topology", true, core,
+		"nodes", "", "", "list")
+	b.here("to check whether the namespace exists", core, "namespaces", b.site.Namespace, "get")
 }
 
 // state adds what it takes to see the deployment's state here (regions/kube/observe.go).
 func (b *needs) state() {
 	record := regions.RecordName(b.site.Deployment)
-	b.add("records of other deployments, and of this one in other namespaces (RBAC cannot limit a list to a label); needed only for the "+
-		"first installation",
+	b.add("to find the state ConfigMaps of other deployments, and of this deployment in other namespaces (RBAC cannot restrict list by "+
+		"label); required only for the first installation",
 		b.site.Recorded, core, "configmaps", "", "", "list")
-	b.here("the state of the replicas", apps, "statefulsets", "", "list")
-	b.here("the state of the replicas", apps, "controllerrevisions", "", "list")
-	b.here("the state of the replicas", core, "pods", "", "list")
-	b.here("the state of the replicas", core, "persistentvolumeclaims", "", "list")
-	b.add("whether a volume outlives its claim", true, core, "persistentvolumes", "", "", "get")
-	b.add("why a pod is missing", true, core, "events", b.site.Namespace, "", "list")
-	b.here("the deployment's record", core, "configmaps", record, "get")
-	b.here("who has the lock", coordination, "leases", record, "get")
+	b.here("to read the status of the replicas", apps, "statefulsets", "", "list")
+	b.here("to read the status of the replicas", apps, "controllerrevisions", "", "list")
+	b.here("to read the status of the replicas", core, "pods", "", "list")
+	b.here("to read the status of the replicas", core, "persistentvolumeclaims", "", "list")
+	b.add("to read the reclaim policy of PVs", true, core, "persistentvolumes", "", "", "get")
+	b.add("to report why a pod was not created", true, core, "events", b.site.Namespace, "", "list")
+	b.here("to read the state ConfigMap", core, "configmaps", record, "get")
+	b.here("to see which run holds the deployment lock", coordination, "leases", record, "get")
 	b.memberList("get")
 	if b.site.Secure {
-		b.here("the certificates of the replicas, without their keys", core, "configmaps",
+		b.here("to read the replicas' public certificates (no private keys)", core, "configmaps",
 			regions.CertificatesName(b.site.Deployment), "get")
 	}
 	if b.site.Inside {
 		nameServer := regions.NameServerName(b.site.Deployment)
-		b.here("the name server inside the cluster", core, "serviceaccounts", nameServer, "get")
-		b.here("the name server inside the cluster", apps, "deployments", nameServer, "get")
-		b.add("which clusters have an account of their own here", true, core, "serviceaccounts", b.site.Namespace, "", "list")
-		b.add("which of the name server's credentials are due, as it tells without the Secret", true, core, "configmaps", b.site.Namespace,
+		b.here("to read the status of the in-cluster DNS server", core, "serviceaccounts", nameServer, "get")
+		b.here("to read the status of the in-cluster DNS server", apps, "deployments", nameServer, "get")
+		b.add("to see which clusters' DNS servers have their own ServiceAccount in this cluster", true, core, "serviceaccounts",
+			b.site.Namespace, "", "list")
+		b.add("to check which DNS server credentials are due for renewal, without reading the Secret", true, core, "configmaps",
+			b.site.Namespace,
 			regions.CredentialsName(b.site.Deployment), "get")
 	}
 }
 
 // volumes adds what it takes to see from which nodes a replica's disk can be reached (regions/kube/place.go).
 func (b *needs) volumes() {
-	b.add("which nodes reach a replica's disk, where its own node takes no pods; without it quorate goes by the zone of that node", true,
+	b.add("to find the nodes that can mount a replica's PV when its current node is unschedulable; without this permission quorate uses "+
+		"that node's availability zone", true,
 		core, "persistentvolumes", "", "", "get")
 }
 
 // slices adds the addresses behind the names, for a process that serves these.
 func (b *needs) slices() {
-	b.here("the addresses behind the names", discovery, "endpointslices", "", "list", "watch")
+	b.here("to watch the pod IP addresses for the DNS records", discovery, "endpointslices", "", "list", "watch")
 }
 
 // clusterDNS adds the configuration of the cluster's own DNS (regions/kube/configmap.go).
 func (b *needs) clusterDNS() {
-	why := "the cluster's own DNS, in which the entry is written"
+	why := "to write the stub domain entry into the cluster DNS configuration"
 	for _, name := range []string{"coredns", "coredns-custom", "kube-dns"} {
 		b.add(why, false, core, "configmaps", systemNamespace, name, "get", "update")
 	}
 	for _, name := range nodeCaches() {
-		b.add("NodeLocal DNSCache, which needs the entry as well where it runs", true, core, "configmaps", systemNamespace, name, "get",
+		b.add("to write the stub domain entry into NodeLocal DNSCache, if it is installed", true, core, "configmaps", systemNamespace,
+			name, "get",
 			"update")
 	}
-	b.add("coredns-custom or kube-dns, if it does not exist yet (RBAC cannot limit a create to a name)", true, core, "configmaps",
+	b.add("to create ConfigMap coredns-custom or kube-dns if it does not exist (RBAC cannot restrict create by name)", true, core,
+		"configmaps",
 		systemNamespace, "", "create")
-	b.add("the address of the cluster's own DNS, so that an entry does not lead back to it", false, core, "services", systemNamespace,
+	b.add("to read the cluster DNS address and avoid a forwarding loop", false, core, "services", systemNamespace,
 		"kube-dns", "get")
 }
 
@@ -116,44 +122,45 @@ func nodeCaches() []string { return []string{"node-local-dns", "nodelocaldns"} }
 // whichDNS adds what it takes to see which DNS answers the cluster's pods.
 func (b *needs) whichDNS() {
 	for _, name := range append([]string{"coredns", "coredns-custom", "kube-dns"}, nodeCaches()...) {
-		b.add("which DNS answers the pods", true, core, "configmaps", systemNamespace, name, "get")
+		b.add("to detect which cluster DNS the pods use", true, core, "configmaps", systemNamespace, name, "get")
 	}
 }
 
 // election adds the Lease that decides which of several writers of the zones leads.
 func (b *needs) election() {
-	const why = "which writer of the zones leads; only in the home cluster"
-	b.here(why+" (RBAC cannot limit a create to a name)", coordination, "leases", "", "create")
+	const why = "for leader election among quorate dns sync processes, only in the --lease-cluster"
+	b.here(why+" (RBAC cannot restrict create by name)", coordination, "leases", "", "create")
 	b.here(why, coordination, "leases", regions.WriterName(b.site.Deployment), "get", "update")
 }
 
 // look adds what it takes to ask for names from inside replicas, and to ask the name servers inside the clusters.
 func (b *needs) look() {
-	b.here("to ask from inside a replica (get: over WebSocket; create: over SPDY, and both since Kubernetes 1.35)", core, "pods/exec", "",
+	b.here("to run DNS lookups inside a replica (get for WebSocket, create for SPDY; both since Kubernetes 1.35)", core, "pods/exec", "",
 		"get", "create")
 	if b.site.Inside {
-		b.here("asking the name server inside the cluster", core, "pods/portforward", "", "get", "create")
+		b.here("to query the in-cluster DNS server", core, "pods/portforward", "", "get", "create")
 	}
 }
 
 // clusterResources adds what it takes to see what the cluster offers (regions/kube/resources.go).
 func (b *needs) clusterResources() {
-	b.add("the StorageClasses", true, "storage.k8s.io", "storageclasses", "", "", "list")
-	b.add("how much room other pods leave", true, core, "pods", "", "", "list")
-	b.add("the quotas", true, core, "resourcequotas", b.site.Namespace, "", "list")
-	b.add("the limits", true, core, "limitranges", b.site.Namespace, "", "list")
+	b.add("to check the StorageClasses", true, "storage.k8s.io", "storageclasses", "", "", "list")
+	b.add("to calculate the free capacity of the nodes", true, core, "pods", "", "", "list")
+	b.add("to check the ResourceQuotas", true, core, "resourcequotas", b.site.Namespace, "", "list")
+	b.add("to check the LimitRanges", true, core, "limitranges", b.site.Namespace, "", "list")
 	if b.site.Inside {
-		const why = "whether the name server inside the cluster can have its address"
+		const why = "to check that the in-cluster DNS server's cluster IP is available"
 		b.add(why, true, core, "services", "", "", "list")
 		b.add(why, true, "networking.k8s.io", "servicecidrs", "", "", "list")
 	}
-	b.add("whether the Cluster Autoscaler adds nodes", true, core, "configmaps", systemNamespace, "cluster-autoscaler-status", "get")
+	b.add("to check whether the Cluster Autoscaler can add nodes", true, core, "configmaps", systemNamespace,
+		"cluster-autoscaler-status", "get")
 }
 
 // probe adds a short-lived pod that checks the network, and commands in it or in a replica (regions/kube/probe.go).
 func (b *needs) probe() {
-	b.here("the pod of the network check, and its removal", batch, "jobs", "", "create", "delete")
-	b.here("to check from inside a pod (get: over WebSocket; create: over SPDY, and both since Kubernetes 1.35)", core, "pods/exec", "",
+	b.here("to create and delete the network check Job", batch, "jobs", "", "create", "delete")
+	b.here("to run the network check inside a pod (get for WebSocket, create for SPDY; both since Kubernetes 1.35)", core, "pods/exec", "",
 		"get", "create")
 }
 
@@ -169,11 +176,12 @@ func (b *needs) read() {
 // write adds the server-side apply of the overlay's objects. A PATCH that creates an object is authorized a second time, as a
 // create with the object's name.
 func (b *needs) write(removes bool) {
-	shows := "whether the namespace takes the pods"
+	shows := "the namespace admits the pods"
 	if b.site.AsksZoneCopy {
-		shows += ", and whether the server copies zones to them"
+		shows += " and that the API server copies zone labels to them"
 	}
-	b.add("a dry run of a pod, which shows "+shows+"; without it quorate assumes so", true, core, "pods", b.site.Namespace, "", "create")
+	b.add("to check with a dry run that "+shows+"; without this permission quorate assumes so", true, core, "pods", b.site.Namespace,
+		"", "create")
 	b.objects(func(p place) []string {
 		switch {
 		case p.kind == "Namespace" && !b.site.CreatesNamespace:
@@ -201,7 +209,7 @@ func (b *needs) write(removes bool) {
 func (b *needs) objects(verbs func(place) []string) {
 	for _, o := range b.site.Objects {
 		p := placeOf(refOf(o))
-		b.add("the overlay's objects", false, p.group, p.resource, p.namespace, p.name, verbs(p)...)
+		b.add("to manage the objects in the overlay", false, p.group, p.resource, p.namespace, p.name, verbs(p)...)
 	}
 }
 
@@ -213,7 +221,7 @@ func (b *needs) granted(object map[string]any, makes bool) {
 	if !strings.HasPrefix(ref.APIVersion, rbac+"/") || ref.Kind != "Role" && ref.Kind != "ClusterRole" {
 		return
 	}
-	why := "you must have these rights yourself, so that " + ref.Kind + " " + ref.Name + " of the overlay can grant them"
+	why := "to apply " + ref.Kind + " " + ref.Name + " from the overlay: RBAC only lets you grant permissions that you hold yourself"
 	rules, _ := object["rules"].([]any)
 	for _, r := range rules {
 		rule, _ := r.(map[string]any)

@@ -8,30 +8,31 @@ import (
 
 // keptDisks adds what it takes to keep disks under other names, and to delete them (regions/kube/kept.go).
 func (b *needs) keptDisks() {
-	b.here("a disk that is given up goes from its replica's claim to a new one, until it is deleted", core, "persistentvolumeclaims", "",
+	b.here("to move a removed or replaced replica's PV to a retained PVC, and to delete retained PVCs", core, "persistentvolumeclaims", "",
 		"get", "create", "delete")
-	b.add("a volume outlives its claim, and is pointed at the new one (RBAC cannot limit this to the volumes of a namespace)", false, core,
+	b.add("to retain a PV and bind it to the retained PVC (RBAC cannot restrict PVs by namespace)", false, core,
 		"persistentvolumes", "", "", "get", "patch")
-	b.add("whether retained and new PVCs fit the quota", true, core, "resourcequotas", b.site.Namespace, "", "list")
+	b.add("to check that retained and new PVCs fit the ResourceQuota", true, core, "resourcequotas", b.site.Namespace, "", "list")
 	b.listVolumes()
 }
 
 // listVolumes adds the optional search for retained PVs (regions/kube/kept_find.go).
 func (b *needs) listVolumes() {
-	b.add("to find retained PVs that have no PVC; without it only those that the state ConfigMap names are found", true, core,
+	b.add("to find retained PVs that have no PVC; without this permission only PVs listed in the state ConfigMap are found", true, core,
 		"persistentvolumes", "", "", "list")
 }
 
 // resize adds what it takes to enlarge volumes, and to give a StatefulSet other volume templates (regions/kube/resize.go). Mode Apply has
 // the rights to create the StatefulSet again, and to delete a pod.
 func (b *needs) resize() {
-	b.here("to enlarge a volume, and to ask by a dry run whether it may grow", core, "persistentvolumeclaims", "", "patch")
-	b.here("whether all volumes together may grow", core, "resourcequotas", "", "list")
-	b.add("what a driver answered that does not enlarge a volume", true, core, "events", b.site.Namespace, "", "list")
-	b.add("whether a StorageClass exists", true, "storage.k8s.io", "storageclasses", "", "", "list")
+	b.here("to expand a PVC, and to test the expansion with a dry run", core, "persistentvolumeclaims", "", "patch")
+	b.here("to check that the expanded PVCs fit the ResourceQuota", core, "resourcequotas", "", "list")
+	b.add("to report the CSI driver's error when an expansion fails", true, core, "events", b.site.Namespace, "", "list")
+	b.add("to check that a StorageClass exists", true, "storage.k8s.io", "storageclasses", "", "", "list")
 	for _, o := range b.site.Objects {
 		if p := placeOf(refOf(o)); p.kind == "StatefulSet" && p.group == apps {
-			b.add("its volume templates cannot change, so it is made anew around its pods", false, apps, p.resource, p.namespace, p.name,
+			b.add("to recreate the StatefulSet without deleting its pods, because volumeClaimTemplates is immutable", false, apps,
+				p.resource, p.namespace, p.name,
 				"delete")
 		}
 	}

@@ -108,7 +108,7 @@ func (s *scheduler) pass() {
 			return
 		}
 		if !s.advance() {
-			panic(fmt.Sprintf("virtual time stands still: %d goroutines wait for what nothing will bring", len(s.waits)))
+			panic(fmt.Sprintf("virtual clock deadlock: %d goroutines are blocked and no timer is pending", len(s.waits)))
 		}
 	}
 	next := s.turns[0]

@@ -89,7 +89,7 @@ func (p certificatesPort) Shown(ctx context.Context, id regions.ReplicaID, state
 // secured checks that no replica starts before its cluster has certificates for it.
 func (c *cluster) secured(op string) {
 	if c.topology.IssuesCertificates() && c.certificates == nil {
-		c.violation("%s in %s, which has no certificates for its replicas", op, c.name)
+		c.violation("%s in %s, which has no replica certificates", op, c.name)
 	}
 }
 
@@ -130,7 +130,8 @@ func (f *Fleet) accepted(by regions.ReplicaID, trusts, cluster, changed string) 
 	}
 	for _, want := range certificates.For(f.topology, of.declared(), f.certificateFacts()) {
 		if why := (certificates.Held{Trusted: trusts, Chains: shown.Chains}).Problem(want, nil, f.now()); why != "" {
-			f.violation("since %s has new certificates, %s does not accept those of %s: %s %s", changed, by, cluster, want.File, why)
+			f.violation("after %s received new certificates, %s rejects the certificates of %s: %s %s", changed, by, cluster, want.File,
+				why)
 		}
 	}
 }

@@ -85,11 +85,11 @@ func (i *invariants) checkDisk(p *pod) {
 		return
 	}
 	if !p.given {
-		i.violation("%s was taken down, and its disk went with it", p.id)
+		i.violation("%s was taken down, and its volume was deleted with the pod", p.id)
 	}
 	for id, m := range i.database.members {
 		if m.emptied && id != p.id {
-			i.violation("%s lost its disk while the data of %s was not whole yet", p.id, id)
+			i.violation("%s lost its volume before the data of %s was fully re-replicated", p.id, id)
 		}
 	}
 }

@@ -279,7 +279,7 @@ type unreachableError struct {
 }
 
 func (e unreachableError) Error() string {
-	return fmt.Sprintf("cluster %s cannot be reached: %s", e.cluster, e.Reason())
+	return fmt.Sprintf("cluster %s is unreachable: %s", e.cluster, e.Reason())
 }
 
 func (e unreachableError) Reason() string { return fmt.Sprintf("request %d timed out", e.request) }

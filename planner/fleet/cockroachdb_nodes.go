@@ -70,7 +70,8 @@ func (d *cockroachDB) begins(p *pod) (ready bool) {
 func (d *cockroachDB) checkGivenUp(e *entry) {
 	for id, m := range d.members {
 		if m.emptied && id != e.replica && e.disk.whole() {
-			d.violation("the disk of %s is given up while the data of %s is not whole: an acknowledged write could be lost", e.replica, id)
+			d.violation("the volume of %s was discarded before the data of %s was fully re-replicated: an acknowledged write could be "+
+				"lost", e.replica, id)
 		}
 	}
 }

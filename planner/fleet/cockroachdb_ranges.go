@@ -55,7 +55,7 @@ func (f crew) askPlacement(in planner.Input) *regions.Placing {
 	stdout, _ := f.played.printVoters(hook.Argv)
 	placing, err := answers.ReadPlacing(*hook, stdout)
 	if err != nil {
-		f.violation("the played database cannot be read: %v", err)
+		f.violation("cannot query the simulated database: %v", err)
 	}
 	return &placing
 }

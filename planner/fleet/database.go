@@ -118,11 +118,11 @@ func (d *database) initialise(id regions.ReplicaID) {
 			continue // somebody took it while the command was on its way: a run cannot know that
 		}
 		if p == nil || p.phase != "Running" || p.terminating {
-			d.violation("initialised while %s did not run", r.ID)
+			d.violation("the database was initialised while %s was not running", r.ID)
 			continue
 		}
 		if d.published[p.name()] != p.ip {
-			d.violation("initialised while %s was not named", r.ID)
+			d.violation("the database was initialised while %s had no DNS record", r.ID)
 		}
 	}
 	for _, name := range d.names() {

@@ -34,13 +34,13 @@ func (p disposalPort) Discard(ctx context.Context, cluster string, disk regions.
 	p.do(func() {
 		switch v := volumeOf(c, disk); {
 		case claimOf(c, disk) != nil:
-			remains.Awaited = "claim " + disk.Claim + " to be deleted"
+			remains.Awaited = "PVC " + disk.Claim + " to be deleted"
 		case v != nil && v.reclaim == regions.Retain:
-			remains.Stays, remains.Retained = "volume "+v.name+" is retained", true
+			remains.Stays, remains.Retained = "PV "+v.name+" is retained", true
 		case c.volumesDenied:
-			remains.Stays = "its volume may not be read"
+			remains.Stays = "there is no permission to read its PV"
 		case v != nil:
-			remains.Awaited = "volume " + v.name + " to be deleted"
+			remains.Awaited = "PV " + v.name + " to be deleted"
 		}
 	})
 	return remains, nil
@@ -97,7 +97,7 @@ func (p disposalPort) deleteClaim(c *cluster, disk regions.GivenUp) error {
 	p.permitted(c.name, "discard "+disk.Claim)
 	for _, q := range c.pods {
 		if c.claimName(q.id) == disk.Claim {
-			p.violation("the disk of %s is deleted as one that was given up", q.id)
+			p.violation("the volume that %s uses was deleted as if it were a retained volume", q.id)
 		}
 	}
 	c.finalizers.deleteObject("PersistentVolumeClaim", disk.Claim, func() {

@@ -120,9 +120,9 @@ func (d *etcd) checkTakenDown(p *pod) {
 	said, asked := d.said[p.id]
 	switch {
 	case !asked || said.leads:
-		d.violation("%s was taken down while it led", p.id)
+		d.violation("%s was taken down while it was the leader", p.id)
 	case said.at.Before(p.lastWritten.Add(-2 * time.Second)):
-		d.violation("%s was taken down while it led, %s after it was asked", p.id, p.lastWritten.Sub(said.at))
+		d.violation("%s was taken down while it was the leader, %s after the leader check", p.id, p.lastWritten.Sub(said.at))
 	}
 }
 

@@ -50,7 +50,7 @@ func (d *etcd) meet() {
 		}
 	}
 	if len(lost) > 1 {
-		d.violation("%s do not find each other", strings.Join(lost, " and "))
+		d.violation("%s cannot reach each other", strings.Join(lost, " and "))
 	}
 }
 

@@ -88,11 +88,11 @@ func (d *etcd) add(asked regions.ReplicaID, name string, flags []string) rollout
 	case d.roll.of(id) != nil:
 		return refusal("Peer URLs already exists")
 	case d.roll.count(func(e *entry) bool { return e.learner }) > 0:
-		d.violation("%s is added while another member is still joining", id)
+		d.violation("%s was added while another member was still joining", id)
 		return refusal("too many learner members in cluster")
 	}
 	if (etcdAlarms{d}).hasCorruptMember() {
-		d.violation("%s is added while it could copy the data of a corrupt member", id)
+		d.violation("%s was added while it could copy the data of a corrupt member", id)
 	}
 	e := &entry{id: founderID(id) ^ uint64(len(d.roll))<<32, replica: id, learner: slices.Contains(flags, "--learner")}
 	e.host = hostIn(flags...)
@@ -131,11 +131,12 @@ func (d *etcd) removeMember(asked regions.ReplicaID, e *entry) rollout.ExecResul
 	case d.lives(e) && !d.cut[e.replica] && d.connected(asked)-1 <= rest/2:
 		return refusal(errUnhealthy)
 	case d.roll.count(func(m *entry) bool { return stays(m) && m.disk.whole() }) <= rest/2:
-		d.violation("%s is removed, and most of the others have lost their data: an acknowledged write could be lost", e.replica)
+		d.violation("%s was removed while a majority of the other members had lost their data: an acknowledged write could be lost",
+			e.replica)
 	}
 	serving := len(d.corrupt) == 0 // during the alarm an election interrupts no writes
 	if said, was := d.said[e.replica]; serving && d.leader == e.replica && (!was || said.leads || d.since(said.at) > 2*time.Second) {
-		d.violation("%s was removed while it led", e.replica)
+		d.violation("%s was removed while it was the leader", e.replica)
 	}
 	d.expel(e)
 	return rollout.ExecResult{Stdout: "Member " + e.hex() + " removed from cluster " + etcdID + "\n"}
@@ -144,7 +145,8 @@ func (d *etcd) removeMember(asked regions.ReplicaID, e *entry) rollout.ExecResul
 // checkGivenUp checks that no disk of a member is given up: the others count on what it has acknowledged.
 func (d *etcd) checkGivenUp(e *entry) {
 	if !e.stranger {
-		d.violation("the disk of %s is given up while it is member %d: an acknowledged write could be lost", e.replica, e.id)
+		d.violation("the volume of %s was discarded while the replica was still member %d: an acknowledged write could be lost",
+			e.replica, e.id)
 	}
 }
 

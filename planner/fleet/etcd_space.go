@@ -71,7 +71,7 @@ func (d etcdLimits) disarm(id regions.ReplicaID) rollout.ExecResult {
 	}
 	alarms := etcdAlarms(d)
 	if alarms.hasCorruptMember() {
-		d.violation("alarm %s was disarmed while the corrupt member is still in the cluster", corruptAlarm)
+		d.violation("alarm %s was disarmed while the corrupt member was still in the cluster", corruptAlarm)
 	}
 	if d.space.onDisarm != nil {
 		d.space.onDisarm()
@@ -81,7 +81,7 @@ func (d etcdLimits) disarm(id regions.ReplicaID) rollout.ExecResult {
 	alarms.clearCorrupt()
 	d.space.disarmed++
 	if !d.takesWrite() && forSpace {
-		d.violation("the alarm was disarmed while a member had no room")
+		d.violation("the alarm was disarmed while a member was still out of space")
 	}
 	return ended
 }

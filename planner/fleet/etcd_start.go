@@ -64,7 +64,7 @@ func (d *etcd) founds(p *pod, founders []regions.ReplicaID) (waiting string) {
 	case same && d.answered():
 		return crashLoop // "member has already been bootstrapped"
 	case same && !own.gone:
-		d.violation("%s votes under its former ID with an empty disk", p.id)
+		d.violation("%s votes under its previous member ID with an empty volume", p.id)
 	}
 	d.estrange(p, founders)
 	return ""
@@ -78,7 +78,7 @@ func (d *etcd) estrange(p *pod, founders []regions.ReplicaID) {
 		return disk == nil || disk.data == nil || !disk.data.stranger
 	})
 	if len(strangers) > len(founders)/2 {
-		d.violation("%v have founded a second database", strangers)
+		d.violation("%v bootstrapped a second database", strangers)
 	}
 }
 
@@ -114,7 +114,7 @@ func (d *etcd) joins(p *pod, urls []string) (waiting string) {
 	case own.reported && own.learner:
 		return crashLoop // "tocommit is out of range": the leader remembers how far it had come
 	case own.reported:
-		d.violation("%s votes under its former ID with an empty disk", p.id)
+		d.violation("%s votes under its previous member ID with an empty volume", p.id)
 	}
 	own.take(p.disk)
 	return ""

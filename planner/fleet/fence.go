@@ -29,7 +29,7 @@ func (p fencePort) SetTerm(ctx context.Context, cluster, holder string, term reg
 			return takenLease{c.lease.holder}
 		}
 		if regions.LaterEpoch(c.term.Epoch, term.Epoch) {
-			p.violation("run %s takes epoch %d in %s, which has seen %d", p.id, term.Epoch, cluster, c.term.Epoch)
+			p.violation("run %s took lock epoch %d in %s, which had already seen epoch %d", p.id, term.Epoch, cluster, c.term.Epoch)
 		}
 		c.term, p.epoch = term, term.Epoch
 		p.ballots++
@@ -46,7 +46,7 @@ func (p fencePort) Mark(ctx context.Context, cluster, pool string, epoch int) er
 			return nil
 		}
 		if regions.LaterEpoch(s.epoch, epoch) {
-			return takenLease{"a later run"}
+			return takenLease{"a newer run"}
 		}
 		s.epoch = epoch
 		s.version = s.touch()
@@ -72,7 +72,7 @@ func (r *run) locks(cluster, op string) {
 		return has
 	}
 	if !r.electorate().Without(planner.ClustersOf(r.topology, r.without)).Carries(mine) {
-		r.violation("%s in %s by run %s without the Leases of most regions", op, cluster, r.id)
+		r.violation("%s in %s by run %s, which did not hold the Leases of a majority of regions", op, cluster, r.id)
 		return
 	}
 	r.locked = grip{moment{r.changes, r.ballots}, until}

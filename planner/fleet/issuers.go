@@ -111,7 +111,7 @@ func (c *cluster) synced(by string) {
 			p.files = p.mounted()
 			if p.certificateFacts().Reload == nil { // it reads what it shows at each handshake
 				p.reads.chains = p.files.chains
-				p.meet(by)
+				p.meet("a certificate update by " + by)
 			}
 		})
 	}
@@ -151,7 +151,7 @@ func (f *Fleet) meet(changed string) {
 		for _, of := range showing {
 			for _, want := range certificates.For(f.topology, of.declared(), facts) {
 				if why := (certificates.Held{Trusted: by.reads.trusted, Chains: of.reads.chains}).Problem(want, nil, f.now()); why != "" {
-					f.violation("after %s, %s does not accept %s: %s %s", changed, by.id, of.id, want.File, why)
+					f.violation("after %s, %s rejects the certificate of %s: %s %s", changed, by.id, of.id, want.File, why)
 				}
 			}
 		}

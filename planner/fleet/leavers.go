@@ -50,10 +50,10 @@ func (p withdrawalPort) EndLeases(ctx context.Context, cluster, _ string) ([]str
 	return nil, p.write(ctx, c, "end-lease", func() error {
 		p.permitted(cluster, "end the Lease")
 		if e := p.electorate(); slices.Contains(slices.Concat(e.Voters, e.Former), cluster) {
-			p.violation("the Lease in %s is deleted while it has a vote", cluster)
+			p.violation("the Lease in %s was deleted while that cluster was in the lock quorum", cluster)
 		}
 		if len(c.sets)+len(c.pods) > 0 {
-			p.violation("the Lease in %s is deleted while replicas may run there", cluster)
+			p.violation("the Lease in %s was deleted while replicas could still run in that cluster", cluster)
 		}
 		c.lease, c.term, p.away[cluster] = lease{}, regions.Term{}, true
 		p.ballots++

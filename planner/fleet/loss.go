@@ -43,7 +43,7 @@ func (l Loss) Title() string {
 	case PartNode:
 		return "the node of " + l.Name
 	case PartRunner:
-		return "the machine that runs quorate"
+		return "the machine running quorate"
 	case PartRegion, PartZone, PartReplica:
 	}
 	return string(l.Part) + " " + l.Name
@@ -117,14 +117,14 @@ func LossNamed(t *regions.Topology, name string) (Loss, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return Loss{}, fmt.Errorf("nothing of %s is called %q: %s; a replica is named as in use1/bank-0, and its node as in "+
-			"node:use1/bank-0", t.Metadata.Name, name, regions.Suggest(name, known))
+		return Loss{}, fmt.Errorf("deployment %s has no region, zone, node or replica named %q: %s; specify a replica as use1/bank-0, "+
+			"and its node as node:use1/bank-0", t.Metadata.Name, name, regions.Suggest(name, known))
 	}
 	var all []string
 	for _, l := range found {
 		all = append(all, l.String())
 	}
-	return Loss{}, fmt.Errorf("%q is the name of more than one thing: say which, %s", name, strings.Join(all, " or "))
+	return Loss{}, fmt.Errorf("%q is ambiguous: specify %s", name, strings.Join(all, " or "))
 }
 
 // lasts tells whether it stays lost until something brings it back.

@@ -25,10 +25,10 @@ func (p listsPort) Write(ctx context.Context, cluster string, list regions.Membe
 	c := p.clusters[cluster]
 	return p.write(ctx, c, "list", func() error {
 		if list.ResourceVersion != c.list.ResourceVersion {
-			return fmt.Errorf("%w: the list of members is at %q", rollout.ErrChanged, c.list.ResourceVersion)
+			return fmt.Errorf("%w: the member list is at resourceVersion %q", rollout.ErrChanged, c.list.ResourceVersion)
 		}
 		if !c.namespace {
-			return fmt.Errorf("write the list of members in %s: its namespace was not found", cluster)
+			return fmt.Errorf("write the member list in %s: namespace not found", cluster)
 		}
 		p.permitted(cluster, "list")
 		p.checkList(c, list)
@@ -113,7 +113,7 @@ func (f crew) askMembers(in planner.Input) []planner.Observation {
 				break
 			}
 			if execErr == nil {
-				f.violation("the members of the simulated database cannot be read: %v", err)
+				f.violation("cannot list the members of the simulated database: %v", err)
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (f crew) askSpace(in planner.Input) []answers.Space {
 		if stdout, err := f.askIn(in, state, how.Show); err == nil {
 			members, err := answers.ReadSpace(*how, stdout)
 			if err != nil {
-				f.violation("the size of the simulated database cannot be read: %v", err)
+				f.violation("cannot read the size of the simulated database: %v", err)
 			}
 			said = append(said, members)
 		}
@@ -163,7 +163,7 @@ func (f crew) askSpace(in planner.Input) []answers.Space {
 func (f crew) askIn(in planner.Input, state regions.ClusterState, hook kustomize.Hook) (string, error) {
 	up := slices.IndexFunc(state.Pods, regions.PodState.Up)
 	if up < 0 {
-		return "", errors.New("no replica serves")
+		return "", errors.New("no replica is serving")
 	}
 	return f.queryReplica(in, state, state.Pods[up].ID, hook)
 }
@@ -171,7 +171,7 @@ func (f crew) askIn(in planner.Input, state regions.ClusterState, hook kustomize
 // queryReplica runs a read-only command in a replica.
 func (f crew) queryReplica(in planner.Input, state regions.ClusterState, id regions.ReplicaID, hook kustomize.Hook) (string, error) {
 	if !f.clusters[state.Cluster].pods[id.Pod()].runs() {
-		return "", errors.New("no replica serves")
+		return "", errors.New("no replica is serving")
 	}
 	result := f.played.exec(id, hook.Command(planner.HostNow(in.Topology, state, id), in.Commands().SeedPort))
 	if result.ExitCode != 0 {

@@ -73,7 +73,7 @@ func (p credentialsPort) Issue(ctx context.Context, cluster string, peers []stri
 		failed = errors.Join(failed, p.write(ctx, p.clusters[peer], "token", func() error {
 			p.permitted(cluster, "token")
 			if p.clusters[peer].nameServer.account == "" {
-				p.violation("%s is asked for a token of a ServiceAccount that does not exist", peer)
+				p.violation("a token was requested in %s for a ServiceAccount that does not exist", peer)
 			}
 			got[peer] = simToken{p.clusters[peer].nameServer.account, p.now()}
 			return nil
@@ -114,7 +114,7 @@ func (r *run) Answers(ctx context.Context, cluster string) error {
 	}
 	for _, peer := range staying(r.Fleet) {
 		if peer != cluster && c.nameServer.tokens[peer].account != r.clusters[peer].nameServer.account {
-			return fmt.Errorf("it has not read %s", peer)
+			return fmt.Errorf("the DNS server has not read cluster %s yet", peer)
 		}
 	}
 	return nil
@@ -128,7 +128,7 @@ func (r *run) named(op string) {
 	}
 	for _, name := range r.names() {
 		if c := r.clusters[name]; !c.nameServer.stands || len(c.nameServer.tokens) != len(r.names())-1 {
-			r.violation("%s while the name server of %s does not run, or has %d tokens", op, name, len(c.nameServer.tokens))
+			r.violation("%s while the DNS server in %s was not running or lacked tokens (it had %d)", op, name, len(c.nameServer.tokens))
 		}
 	}
 }

@@ -94,13 +94,13 @@ func (p *pod) settle() {
 // bar is what keeps a node from taking the pod; empty: nothing. Its disk is in the zone where it began, and no two replicas share a node.
 func (p *pod) bar(node int) string {
 	if p.zone(node) != p.zone(p.seat()) {
-		return "where its disk cannot be reached"
+		return "where its volume cannot be mounted"
 	}
 	for _, other := range p.pods {
 		switch {
 		case other.node != node:
 		case other.id != p.id:
-			return "with another pod that it keeps apart from"
+			return "with a pod that its anti-affinity excludes"
 		case other.away():
 			return regions.BarNotReady
 		}
@@ -135,5 +135,5 @@ func (i *invariants) checkNode(p *pod) {
 			return
 		}
 	}
-	i.violation("%s was taken down, and no node could take it back: %s", p.id, place)
+	i.violation("%s was taken down, but could not be rescheduled on any node: %s", p.id, place)
 }

@@ -81,7 +81,7 @@ func (f *Fleet) Lose(ctx context.Context, in planner.Input, plan *planner.Plan, 
 		err = r.execute(ctx, in, plan)
 	}
 	if p.struck.IsZero() && ctx.Err() == nil {
-		return Outcome{}, fmt.Errorf("the run does not come to step %s: %w", t.Step, err)
+		return Outcome{}, fmt.Errorf("the simulated run did not reach step %s: %w", t.Step, err)
 	}
 	stuck := p.repeat(ctx, err)
 	return p.outcome(stuck), ctx.Err()
@@ -112,12 +112,12 @@ func (p *play) strike() {
 	p.serve()
 	p.struck = p.now()
 	p.back = p.struck
-	p.note(p.Loss.Title() + " is lost")
+	p.note("simulated failure: " + p.Loss.Title() + " is down")
 	p.lose(p.Loss)
 	if p.Loss.lasts() {
 		p.back = p.struck.Add(p.Away)
 		p.after(p.Away, func() {
-			p.note(p.Loss.Title() + " is back")
+			p.note("simulated recovery: " + p.Loss.Title() + " is back up")
 			p.giveBack(p.Loss)
 		})
 	}
@@ -144,12 +144,12 @@ func (p *play) repeat(ctx context.Context, failed error) (stuck string) {
 		case !p.allUpSince.IsZero():
 			return ""
 		case settled:
-			return "some replicas do not come back"
+			return "some replicas did not recover"
 		default:
 			p.wait(ctx, p.opts.startTime)
 		}
 	}
-	return fmt.Sprintf("the command was started %d times, and the last time it ended with: %v", p.runs, failed)
+	return fmt.Sprintf("the command was re-run %d times; the last error was: %v", p.runs, failed)
 }
 
 // replan plans the same command again. After a replacement that has ended well, an apply tells whether anything is left to do.

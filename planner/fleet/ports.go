@@ -36,9 +36,9 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 			case s == nil: // somebody may have deleted it since it was seen
 				return fmt.Errorf("apply %s: it does not exist", ref)
 			case !s.rolloutOwned:
-				return fmt.Errorf("apply %s: nobody owns its replicas and partition", ref)
+				return fmt.Errorf("apply %s: no field manager owns its replicas and partition", ref)
 			case s.spec.partition < s.spec.replicas:
-				return fmt.Errorf("apply %s: its partition is below its replicas", ref)
+				return fmt.Errorf("apply %s: its partition is below its replica count", ref)
 			case !regions.SameVolumes(regions.VolumesOf(object), c.templates[ref.Name]):
 				return fmt.Errorf("apply %s: %s", ref, rejected(ref, s.object, object))
 			}
@@ -87,7 +87,7 @@ func (p podsPort) Delete(ctx context.Context, cluster string, seen regions.PodSt
 			return nil
 		}
 		if q.uid != seen.UID {
-			return fmt.Errorf("%w: pod %s is another one now", rollout.ErrChanged, seen.ID)
+			return fmt.Errorf("%w: pod %s has been recreated", rollout.ErrChanged, seen.ID)
 		}
 		p.permitted(cluster, "delete pod")
 		if err := c.admit("delete", "pods", seen.ID.Pod()); err != nil {
@@ -117,7 +117,7 @@ func (p podsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 			return fmt.Errorf("exec in %s: container not running", id)
 		}
 		if p.reloads(argv) {
-			c.pods[id.Pod()].reread("a reload")
+			c.pods[id.Pod()].reread("a certificate reload")
 		}
 		result = p.played.exec(id, argv)
 		return nil
@@ -178,7 +178,7 @@ const leaseTTL = 30 * time.Second
 // takenLease is the error of a Lease that another run has.
 type takenLease struct{ holder string }
 
-func (t takenLease) Error() string  { return "taken by run " + t.holder }
+func (t takenLease) Error() string  { return "held by run " + t.holder }
 func (t takenLease) HeldBy() string { return t.holder }
 
 // Acquire takes a free Lease, waits out a dead holder, and gives up on a live one.
@@ -190,7 +190,7 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 		free, present := false, lease{}
 		err := p.write(ctx, c, "acquire", func() error {
 			if !c.namespace {
-				return fmt.Errorf("create Lease in %s: its namespace was not found", cluster)
+				return fmt.Errorf("create Lease in %s: namespace not found", cluster)
 			}
 			present = c.lease
 			waitedOut := !since.IsZero() && present == first && p.since(since) >= present.ttl
@@ -205,7 +205,8 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 			return err
 		case since.IsZero():
 			since, first = p.now(), present
-			waiting(fmt.Sprintf("%s is locked by %s; if that run is dead, its lock expires in %s", cluster, present.holder, present.ttl))
+			waiting(fmt.Sprintf("the lock in %s is held by %s; if that run has crashed, the lock expires in %s", cluster,
+				present.holder, present.ttl))
 		case present != first:
 			return takenLease{present.holder}
 		}

@@ -28,7 +28,7 @@ const (
 )
 
 var (
-	errCrash = errors.New("the process died")
+	errCrash = errors.New("the quorate process crashed")
 	errLost  = errors.New("connection reset")
 )
 
@@ -215,7 +215,7 @@ func (p setsPort) Install(ctx context.Context, cluster string, object map[string
 		p.permitted(cluster, "install")
 		name := planner.RefOf(object).Name
 		if c.ending[name] != nil {
-			p.violation("%s is created in %s before the former one is gone", name, cluster)
+			p.violation("%s was created in %s before the deletion of the previous StatefulSet had finished", name, cluster)
 			return nil
 		}
 		if c.sets[name] == nil {
@@ -249,14 +249,14 @@ func (p setsPort) SetRollout(ctx context.Context, cluster, pool string, replicas
 			p.violation("%s without a resourceVersion", op)
 		}
 		if version != strconv.Itoa(s.version) {
-			return fmt.Errorf("%w: %s is at %d", rollout.ErrChanged, pool, s.version)
+			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrChanged, pool, s.version)
 		}
 		if err := c.admit("patch", "statefulsets", pool); err != nil && replicas < s.spec.replicas {
 			return err
 		}
 		if intent, _ := p.lastIntent(cluster); p.database.initialised && !p.installs && replicas > s.spec.replicas+1 &&
 			!p.restarts(intent) {
-			p.violation("%s adds several replicas", op)
+			p.violation("%s adds several replicas at once", op)
 		}
 		p.decided(cluster, op, p.freed(s, partition))
 		p.resized(s, replicas)
@@ -268,7 +268,7 @@ func (p setsPort) SetRollout(ctx context.Context, cluster, pool string, replicas
 			}
 		}
 		if s.epoch > p.epoch {
-			p.violation("%s by epoch %d, after epoch %d has marked it", op, p.epoch, s.epoch)
+			p.violation("%s by a run with lock epoch %d, after a run with epoch %d had taken over the StatefulSet", op, p.epoch, s.epoch)
 		}
 		s.lastWriter, s.lastWritten = p.id, p.now()
 		s.rolloutOwned, s.released = true, false

@@ -244,7 +244,7 @@ func (o *operator) takeAdvice(call invocation, code, advice string) invocation {
 		for _, match := range allowRemovalFlag.FindAllStringSubmatch(advice, -1) {
 			call.allowRemoval = append(call.allowRemoval, match[1])
 		}
-	case strings.Contains(advice, "--leave-claims") && !call.leaveClaims:
+	case strings.Contains(advice, "--keep-pvc-names") && !call.leaveClaims:
 		call.leaveClaims = true
 	case strings.Contains(advice, "quorate resume"):
 		o.clearPause()

@@ -16,13 +16,14 @@ func (p setsPort) Release(ctx context.Context, cluster, pool string, replicas in
 		s := c.sets[pool]
 		p.permitted(cluster, "release")
 		if version != strconv.Itoa(s.version) {
-			return fmt.Errorf("%w: %s is at %d", rollout.ErrChanged, pool, s.version)
+			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrChanged, pool, s.version)
 		}
 		if replicas != s.spec.replicas {
-			p.violation("release of %s/%s sets replicas %d → %d", cluster, pool, s.spec.replicas, replicas)
+			p.violation("releasing the partition of %s/%s changed its replica count from %d to %d", cluster, pool, s.spec.replicas,
+				replicas)
 		}
 		if freed := p.freed(s, 0); len(freed) > 0 {
-			p.violation("release of %s/%s lets %v go", cluster, pool, freed)
+			p.violation("releasing the partition of %s/%s restarts %v", cluster, pool, freed)
 		}
 		s.lastWriter, s.lastWritten, s.released = p.id, p.now(), true
 		s.write(func(n *spec) { n.partition = 0 })

@@ -21,7 +21,7 @@ func (p removalPort) End(ctx context.Context, cluster string, seen regions.State
 			return nil
 		}
 		if strconv.Itoa(s.version) != seen.ResourceVersion {
-			return fmt.Errorf("%w: %s is at %d", rollout.ErrChanged, seen.Name, s.version)
+			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrChanged, seen.Name, s.version)
 		}
 		p.permitted(cluster, "end "+seen.Name)
 		if err := c.admit("delete", "statefulsets", seen.Name); err != nil {

@@ -21,7 +21,7 @@ func (p resizingPort) Grow(ctx context.Context, cluster string, seen regions.Cla
 	return p.write(ctx, c, "grow", func() error {
 		of := c.claims[seen.Name]
 		if of == nil || of.uid != seen.UID {
-			return fmt.Errorf("%w: claim %s is another one now", rollout.ErrChanged, seen.Name)
+			return fmt.Errorf("%w: PVC %s has been recreated", rollout.ErrChanged, seen.Name)
 		}
 		p.permitted(cluster, "grow "+seen.Name)
 		intent, _ := p.lastIntent(cluster)
@@ -51,7 +51,7 @@ func (p resizingPort) checkGrown(next *claim, remounts bool) {
 		waitsForPod = waitsForPod || remounts && of.resize.Stage != regions.ResizeFailed && of.resize.Stage != regions.ResizeInfeasible
 		grown := regions.Bytes(of.capacity) >= regions.Bytes(of.size) && of.requests > 0
 		if of.replica != next.replica && !grown && !waitsForPod && c.claims[of.volume.claimName] == of {
-			p.violation("the volume of %s is asked to grow before that of %s has", next.replica, of.replica)
+			p.violation("the volume expansion of %s was requested before that of %s had finished", next.replica, of.replica)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func (p resizingPort) Orphan(ctx context.Context, cluster string, seen regions.S
 			return nil
 		}
 		if s.uid != seen.UID || strconv.Itoa(s.version) != seen.ResourceVersion {
-			return fmt.Errorf("%w: %s is at %d", rollout.ErrChanged, seen.Name, s.version)
+			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrChanged, seen.Name, s.version)
 		}
 		p.permitted(cluster, "orphan "+seen.Name)
 		if err := c.admit("delete", "statefulsets", seen.Name); err != nil {
@@ -88,7 +88,8 @@ func (p resizingPort) Orphan(ctx context.Context, cluster string, seen regions.S
 // many there are, and from what a missing one is made. A run is not to blame for what somebody did after its look.
 func (p resizingPort) checkOrphaned(s *set) {
 	if s.epoch > p.epoch {
-		p.violation("%s is deleted by epoch %d, after epoch %d has marked it", s.setName, p.epoch, s.epoch)
+		p.violation("StatefulSet %s was deleted by a run with lock epoch %d, after a run with epoch %d had taken it over", s.setName,
+			p.epoch, s.epoch)
 	}
 	newest := s.revisionFor(s.spec.template)
 	intent, _ := p.lastIntent(s.cluster.name)
@@ -98,9 +99,9 @@ func (p resizingPort) checkOrphaned(s *set) {
 	for i := range s.spec.replicas {
 		switch q := s.pods[s.podName(i)]; {
 		case q != nil && q.revision != newest:
-			p.violation("the StatefulSet of %s is deleted while that runs %s, and not %s", q.id, q.revision, newest)
+			p.violation("the StatefulSet of %s was deleted while that pod ran revision %s instead of %s", q.id, q.revision, newest)
 		case (q == nil || q.terminating) && p.since(p.lastForeignChange) > 2*time.Second:
-			p.violation("the StatefulSet of %s is deleted while that has no pod", s.id(i))
+			p.violation("the StatefulSet of %s was deleted while that replica had no pod", s.id(i))
 		}
 	}
 }

@@ -33,7 +33,7 @@ func checkRetainedVisible(f *Fleet) {
 	for name, c := range f.clusters {
 		for volume, v := range c.volumes {
 			if v.former != "" && v.reclaim != v.former && !v.gone && !v.abandoned && !listsVolume(c, volume) {
-				f.violation("retained PV %s in %s is invisible", volume, name)
+				f.violation("retained PV %s in %s is not listed by `quorate volumes`", volume, name)
 				v.abandoned = true // report it once
 			}
 		}

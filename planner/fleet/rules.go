@@ -96,7 +96,7 @@ func (i *invariants) checkBudget(p *pod) {
 		}
 	}
 	if budget := i.topology.Spec.Rollout.MaxUnavailable; others+1 > budget {
-		i.violation("%s was taken down while %d others were down by a run", p.id, others)
+		i.violation("%s was taken down while a run had already taken down %d other replicas", p.id, others)
 	}
 }
 
@@ -110,7 +110,7 @@ func (i *invariants) isMissed(id regions.ReplicaID) bool {
 func (i *invariants) checkQuorum(p *pod) {
 	left := slices.DeleteFunc(i.database.reached(), func(id regions.ReplicaID) bool { return id == p.id })
 	if (len(i.database.cut) > 0 || i.anyAway()) && len(left) <= i.played.size()/2 {
-		i.violation("%s was taken down, and the %d members left are no quorum", p.id, len(left))
+		i.violation("%s was taken down, and the remaining %d members do not form a quorum", p.id, len(left))
 	}
 }
 
@@ -128,7 +128,7 @@ func (i *invariants) checkSoak(p *pod) {
 		return // somebody else's disturbance has rules of its own
 	}
 	if i.allUpSince.IsZero() || i.since(i.allUpSince) < soak {
-		i.violation("%s was taken down before the soak of %s had passed", p.id, soak)
+		i.violation("%s was taken down before the soak time of %s had elapsed", p.id, soak)
 	}
 }
 
@@ -140,7 +140,7 @@ func (r *run) permitted(cluster, op string) {
 			return
 		}
 	}
-	r.violation("%s in %s without an intent in the journal", op, cluster)
+	r.violation("%s in %s was not written to the journal first", op, cluster)
 }
 
 // decided checks the rules of a disruptive write against the picture on which it was decided: that must be fresh and
@@ -150,11 +150,11 @@ func (r *run) decided(cluster, op string, targets []regions.ReplicaID) {
 		return
 	}
 	if len(targets) > 1 {
-		r.violation("%s frees several replicas at once: %v", op, targets)
+		r.violation("%s restarts several replicas at once: %v", op, targets)
 	}
 	intent, found := r.lastIntent(cluster)
 	if !found {
-		r.violation("%s without an intent", op)
+		r.violation("%s was not written to the journal first", op)
 		return
 	}
 	others, mending := 0, true // mending: the target and all others down fail to start
@@ -172,7 +172,7 @@ func (r *run) decided(cluster, op string, targets []regions.ReplicaID) {
 		}
 	}
 	if !mending && !named && others+len(targets) > r.topology.Spec.Rollout.MaxUnavailable {
-		r.violation("%s was decided while %d others were down in the picture", op, others)
+		r.violation("%s was allowed although %d other replicas were observed to be down", op, others)
 	}
 }
 
@@ -201,11 +201,12 @@ func (p picture) without(target regions.ReplicaID) (down int, failing bool) {
 func (r *run) basis(intent journal.Entry, cluster, op string) (picture, bool) {
 	version, err := strconv.Atoi(intent.Seen[cluster]["pods"])
 	if err != nil {
-		r.violation("%s was decided without a picture of %s", op, cluster)
+		r.violation("%s was allowed without reading cluster %s", op, cluster)
 		return picture{}, false
 	}
 	if version < r.oldestUsable[cluster] {
-		r.violation("%s was decided on an old picture of %s (%d < %d)", op, cluster, version, r.oldestUsable[cluster])
+		r.violation("%s was allowed based on a stale read of cluster %s (resourceVersion %d < %d)", op, cluster, version,
+			r.oldestUsable[cluster])
 	}
 	return r.clusters[cluster].history[version], true
 }
@@ -232,7 +233,7 @@ func (r *run) grown(cluster, op string) {
 			return step.Traits().Counts && slices.Contains(step.Payload.Targets, id) || slices.Contains(r.removes, id)
 		})
 		if version == 0 || len(down) > 0 {
-			r.violation("%s was decided with %v down in the picture of %s", op, down, name)
+			r.violation("%s was allowed although %v was observed to be down in cluster %s", op, down, name)
 		}
 	}
 }
@@ -259,7 +260,7 @@ func (r *run) ended(e journal.Entry) {
 	for _, id := range step.Payload.Targets {
 		p := r.clusters[id.Cluster].pods[id.Pod()]
 		if p == nil || !p.servesAfter(step) {
-			r.violation("%s of %s while %s does not serve at the newest template", e.Event, e.Step, id)
+			r.violation("%s of %s while %s is not serving at the latest revision", e.Event, e.Step, id)
 		}
 	}
 }

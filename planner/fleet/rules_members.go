@@ -13,14 +13,14 @@ import (
 // checkHalfway checks that nobody is restarted while a member is half in or half out.
 func (i *invariants) checkHalfway(p *pod) {
 	if other, found := i.database.halfway(p.id); found {
-		i.violation("%s was taken down while %s is half in or half out", p.id, other)
+		i.violation("%s was taken down while the membership change of %s was in progress", p.id, other)
 	}
 }
 
 // checkFound checks that a member with a name finds the others, and that they find it.
 func (i *invariants) checkFound(id regions.ReplicaID, host string) {
 	if other, found := i.network.misled(id, host); found {
-		i.violation("%s at %s and %s do not find each other: a name leads elsewhere", id, host, other)
+		i.violation("%s at %s and %s cannot reach each other: a DNS name resolves to the wrong pod", id, host, other)
 	}
 }
 
@@ -30,14 +30,14 @@ func (r *run) resized(s *set, replicas int) {
 	step := r.steps[intent.Step]
 	for i := s.spec.replicas; i < replicas; i++ {
 		if disk := r.diskOf(s.id(i)); disk != nil && disk.retired {
-			r.violation("%s starts again with a disk that was retired", s.id(i))
+			r.violation("%s restarted with the volume of a removed member", s.id(i))
 		}
 	}
 	if replicas >= s.spec.replicas || step.Traits().Calm { // an evacuated replica is still a member
 		return
 	}
 	if replicas < s.spec.replicas-1 {
-		r.violation("%s/%s loses several replicas at once", s.cluster.name, s.setName)
+		r.violation("StatefulSet %s/%s was scaled down by several replicas at once", s.cluster.name, s.setName)
 	}
 	for i := replicas; i < s.spec.replicas; i++ {
 		r.checkEnds(s.id(i))
@@ -46,7 +46,7 @@ func (r *run) resized(s *set, replicas int) {
 			continue
 		}
 		if !disk.gone && disk.reclaim != regions.Retain && !step.Payload.LeaveClaims {
-			r.violation("%s goes before its volume is retained", s.id(i))
+			r.violation("%s was scaled down before its PV was retained", s.id(i))
 		}
 		disk.retired = true
 	}
@@ -57,9 +57,9 @@ func (r *run) checkEnds(id regions.ReplicaID) {
 	for _, e := range r.database.roll.present() {
 		switch {
 		case e.replica == id && e.disk == r.diskOf(id):
-			r.violation("%s ends for good while it is still member %d", id, e.id)
+			r.violation("%s was scaled down while it was still member %d", id, e.id)
 		case e.leaving && r.database.lives(e):
-			r.violation("%s ends for good while %s is still leaving", id, e.replica)
+			r.violation("%s was scaled down while %s was still being decommissioned", id, e.replica)
 		}
 	}
 }
@@ -67,13 +67,13 @@ func (r *run) checkEnds(id regions.ReplicaID) {
 // checkGivenUp checks the deletion of a replica's claim.
 func (r *run) checkGivenUp(id regions.ReplicaID, disk *volume) {
 	if !disk.gone && disk.reclaim != regions.Retain {
-		r.violation("the claim of %s is deleted before its volume is retained", id)
+		r.violation("the PVC of %s was deleted before its PV was retained", id)
 	}
 	intent, _ := r.lastIntent(id.Cluster)
 	step := r.steps[intent.Step].Payload
 	if step.Replaces && !step.DeclaredLost && !disk.gone && !disk.retired && r.topology.Spec.Survive.Model == regions.ModelRanges &&
 		!r.hasQuorum() && r.since(r.lastForeignChange) > 2*time.Second {
-		r.violation("the intact volume of %s is discarded while the database has no quorum", id)
+		r.violation("the intact volume of %s was discarded while the database had no quorum", id)
 	}
 	if disk.data != nil && !disk.data.gone && !disk.retired {
 		r.played.checkGivenUp(disk.data)
@@ -84,19 +84,19 @@ func (r *run) checkGivenUp(id regions.ReplicaID, disk *volume) {
 func (r *run) checkList(c *cluster, list regions.MemberList) {
 	list.ResourceVersion = "written"
 	if list.State == "" || list.List == "" {
-		r.violation("the list of members in %s is empty, which founds a database", c.name)
+		r.violation("the member list in %s is empty, which bootstraps a new database", c.name)
 	}
 	founders := r.database.roll.present()
 	founders = slices.DeleteFunc(founders, func(e *entry) bool { return !e.founder || e.replica.Cluster != c.name })
 	switch {
 	case list.Founds():
 		if !r.database.erased() && r.database.roll.count(func(e *entry) bool { return e.replica.Cluster == c.name && e.reported }) > 0 {
-			r.violation("the list in %s lets replicas found a database, and there is one", c.name)
+			r.violation("the member list in %s lets replicas bootstrap a database, although one already exists", c.name)
 		}
 	case list.Open():
 		r.checkJoiners(c, list)
 	case c.list.Founds() && !r.replaces && slices.ContainsFunc(founders, func(e *entry) bool { return e.disk == nil }):
-		r.violation("the founding list in %s is closed before all of its members have started", c.name)
+		r.violation("the bootstrap member list in %s was closed before all of its members had started", c.name)
 	}
 }
 
@@ -117,6 +117,6 @@ func (r *run) checkJoiners(c *cluster, list regions.MemberList) {
 		}
 	}
 	if all > 1 {
-		r.violation("with the list in %s, %d members may join at once", c.name, all)
+		r.violation("the member list in %s lets %d members join at once", c.name, all)
 	}
 }

@@ -53,27 +53,27 @@ func TestRulesForMembersAreNoticed(t *testing.T) {
 		}
 	}
 	five := fiveMembers()
-	breaks(five, "while it is still member", func(r rogue) { r.resize(1) })
-	breaks(five, "before its volume is retained", func(r rogue) { _ = volumesPort{r.as}.GiveUp(r.t.Context(), "east", r.disk()) })
+	breaks(five, "while it was still member", func(r rogue) { r.resize(1) })
+	breaks(five, "before its PV was retained", func(r rogue) { _ = volumesPort{r.as}.GiveUp(r.t.Context(), "east", r.disk()) })
 	breaks(five, "an acknowledged write could be lost", func(r rogue) { _ = volumesPort{r.as}.GiveUp(r.t.Context(), "east", r.disk()) })
 	breaks(five, "the claimRef of", func(r rogue) { _ = volumesPort{r.as}.Keep(r.t.Context(), "east", r.disk()) })
-	breaks(five, "a disk that was retired", func(r rogue) { r.resize(1); r.resize(2) })
-	breaks(five, "is still joining", func(r rogue) { r.add("bank-2.east"); r.add("bank-2.west") })
-	breaks(five, "and there is one", func(r rogue) { r.list(kustomize.FoundingList(r.topology, five.loadProfile(r.t))) })
-	breaks(five, "removed while it led", func(r rogue) {
+	breaks(five, "the volume of a removed member", func(r rogue) { r.resize(1); r.resize(2) })
+	breaks(five, "was still joining", func(r rogue) { r.add("bank-2.east"); r.add("bank-2.west") })
+	breaks(five, "although one already exists", func(r rogue) { r.list(kustomize.FoundingList(r.topology, five.loadProfile(r.t))) })
+	breaks(five, "removed while it was the leader", func(r rogue) {
 		r.do(func() { r.etcd().lead(east) })
 		r.member("remove", r.database.roll.of(east).hex())
 	})
-	breaks(five, "half in or half out", func(r rogue) {
+	breaks(five, "was taken down while the membership change of", func(r rogue) {
 		r.add("bank-2.west")
 		_ = podsPort{r.as}.Delete(r.t.Context(), "east", r.clusters["east"].pods[east.Pod()].state())
 	})
-	breaks(five, "under its former ID", func(r rogue) {
+	breaks(five, "under its previous member ID", func(r rogue) {
 		founding := kustomize.FoundingList(r.topology, five.loadProfile(r.t))
 		r.list(regions.MemberList{State: regions.ClosedList().State, List: founding.List})
 		r.wipe(east)
 	})
-	breaks(fiveNodes(), "is still leaving", func(r rogue) {
+	breaks(fiveNodes(), "was still being decommissioned", func(r rogue) {
 		r.exec("cockroach", "node", "decommission", strconv.FormatUint(r.database.roll.of(bankIn("west", 1)).id, 10))
 		r.resize(1)
 	})

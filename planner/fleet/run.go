@@ -103,7 +103,7 @@ func (f *Fleet) replication(in planner.Input) []regions.Replication {
 	}
 	rules, err := answers.ReadRules(in.Profile.Hooks, stdout)
 	if err != nil {
-		f.violation("the played database cannot be read: %v", err)
+		f.violation("cannot query the simulated database: %v", err)
 	}
 	return rules
 }

@@ -119,7 +119,7 @@ func TestFailedExpansionNamesAWorkingCommand(t *testing.T) {
 	w, large := fiveNodes(), fiveNodes().sized("2Gi")
 	t.Run("volume in use", func(t *testing.T) {
 		onDisks(t, whileDetached, w, func(f *fleet) {
-			assert.Check(f.t, strings.Contains(f.nextStepOf(f.prepare(large, "fails")), "quorate apply --restart-to-grow"))
+			assert.Check(f.t, strings.Contains(f.nextStepOf(f.prepare(large, "fails")), "quorate apply --restart-to-expand"))
 			f.must(f.restartToGrow(large, "advice"))
 			f.fitted(large)
 		})

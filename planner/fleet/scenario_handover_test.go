@@ -113,7 +113,7 @@ func TestHandoverIsJournaled(t *testing.T) {
 			}
 		}
 		want := []string{
-			string(journal.StepIntended) + " west/partition/bank-0 move leadership from west/bank-0 to north/bank-0",
+			string(journal.StepIntended) + " west/partition/bank-0 transfer leadership from west/bank-0 to north/bank-0",
 			string(journal.StepWrote) + " west/partition/bank-0 leadership of north/bank-0",
 		}
 		if !slices.Equal(steps, want) {

@@ -103,7 +103,7 @@ func TestLeaveClaimsUnderAnAdmissionPolicy(t *testing.T) {
 			c := f.prepare(fiveNodes(), "planned before the policy")
 			f.denyRequests("east", "delete persistentvolumeclaims")
 			if late {
-				assert.Check(f.t, strings.Contains(f.nextStepOf(c), "--leave-claims"))
+				assert.Check(f.t, strings.Contains(f.nextStepOf(c), "--keep-pvc-names"))
 			}
 			f.isRefused(f.prepare(fiveNodes(), "refused"), writeDenied)
 			f.must(f.leavingClaims(fiveNodes(), "leave"))
@@ -208,6 +208,6 @@ func TestApplyAfterAnInterruptedReplacement(t *testing.T) {
 		f.killedWhen(f.replace(w, east, "killed"), func() bool { return len(f.clusters["east"].going) > 0 })
 		plan := f.prepare(w, "apply").plan
 		assert.DeepEqual(t, plan.ToReplace, []regions.ReplicaID{east})
-		assert.Check(t, !strings.Contains(strings.Join(plan.Notes, "\n"), "--lose-disk"), plan.Notes)
+		assert.Check(t, !strings.Contains(strings.Join(plan.Notes, "\n"), "--discard-volume"), plan.Notes)
 	})
 }

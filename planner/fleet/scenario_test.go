@@ -125,7 +125,7 @@ func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 		installed(f)
 		began := time.Now()
 		c := f.prepare(want(imageBad), "bad")
-		stopped(t, c.execute(), "west/bank-2", imageBad, "2 of 3", "ImagePull")
+		stopped(t, c.execute(), "west/bank-2", imageBad, "2/3 ready", "ImagePull")
 		if took := time.Since(began); took > 3*time.Minute {
 			t.Errorf("it took %s to say so", took)
 		}

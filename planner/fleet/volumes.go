@@ -22,7 +22,7 @@ func (p volumesPort) writeVolume(ctx context.Context, cluster, op string, disk r
 			return nil
 		case v.claimUID != disk.UID && v.claimName != disk.KeptName():
 			p.violation("%s of %s in %s, whose claimRef names %s and not %s", op, v.name, cluster, v.claimName, disk.Claim)
-			return fmt.Errorf("volume %s belongs to claim %s", v.name, v.claimName)
+			return fmt.Errorf("PV %s is bound to PVC %s", v.name, v.claimName)
 		}
 		p.permitted(cluster, op+" "+v.name)
 		before := *v
@@ -74,8 +74,8 @@ func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.Give
 	c, name := p.clusters[cluster], disk.KeptName()
 	err := p.writeVolume(ctx, cluster, "point-volume", disk, func(v *volume) error {
 		if former := c.claims[disk.Claim]; former != nil && former.uid == disk.UID {
-			p.violation("the claimRef of %s is changed while claim %s in %s is still there", v.name, disk.Claim, cluster)
-			return fmt.Errorf("claim %s is still there", disk.Claim)
+			p.violation("the claimRef of PV %s was changed while PVC %s in %s still existed", v.name, disk.Claim, cluster)
+			return fmt.Errorf("PVC %s still exists", disk.Claim)
 		}
 		if v.claimName != name {
 			v.claimName, v.claimUID = name, ""

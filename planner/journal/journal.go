@@ -92,7 +92,7 @@ func (j *Journal) Append(e Entry) error {
 		return j.broken
 	}
 	if err := j.file.Sync(); err != nil {
-		j.broken = fmt.Errorf("journal of run %s: make entry %d durable: %w", j.run, e.Sequence, err)
+		j.broken = fmt.Errorf("journal of run %s: sync entry %d to disk: %w", j.run, e.Sequence, err)
 		return j.broken
 	}
 	j.seq++
@@ -118,7 +118,7 @@ func Replay(r io.Reader) ([]Entry, error) {
 			err = follows(out, e)
 		}
 		if err != nil {
-			return out, fmt.Errorf("journal line %d is damaged: %w", number, err)
+			return out, fmt.Errorf("journal line %d is corrupt: %w", number, err)
 		}
 		out = append(out, e)
 	}
@@ -130,7 +130,7 @@ func decode(line []byte) (Entry, error) {
 		return Entry{}, err
 	}
 	if major, _, _ := strings.Cut(e.FormatVersion, "."); major != "1" {
-		return Entry{}, fmt.Errorf("format version %q is not understood, this quorate reads 1.x", e.FormatVersion)
+		return Entry{}, fmt.Errorf("unsupported format version %q: this version of quorate reads 1.x", e.FormatVersion)
 	}
 	return e, nil
 }
@@ -142,7 +142,8 @@ func follows(before []Entry, e Entry) error {
 		last = before[n-1]
 	}
 	if e.Sequence != last.Sequence+1 || e.Run != last.Run {
-		return fmt.Errorf("entry %d of run %q follows entry %d of run %q", e.Sequence, e.Run, last.Sequence, last.Run)
+		return fmt.Errorf("entries are out of sequence: entry %d of run %q follows entry %d of run %q", e.Sequence, e.Run,
+			last.Sequence, last.Run)
 	}
 	return nil
 }

@@ -23,24 +23,25 @@ func (j *judge) dnsServers() {
 		switch {
 		case holder != "" && holder != j.site.NameServer:
 			good = false
-			j.say(Failed, check, fmt.Sprintf("Service %s has the address %s already", holder, addr),
-				"write a free one in dnsServers"+j.freeLike(addr))
+			j.say(Failed, check, fmt.Sprintf("IP address %s is already used by Service %s", addr, holder),
+				"set dnsServers to an unused IP address"+j.freeLike(addr))
 		case inAny(services.Ranges, addr):
 		case services.Assumed || len(services.Ranges) == 0:
 			known = false
 		default:
 			good = false
-			j.say(Failed, check, fmt.Sprintf("%s is no address for Services, which are in %s", addr, texts(services.Ranges)),
-				"write a free one in dnsServers"+j.freeLike(addr))
+			j.say(Failed, check, fmt.Sprintf("%s is outside the cluster's Service CIDR (%s)", addr, texts(services.Ranges)),
+				"set dnsServers to an unused IP address in the Service CIDR"+j.freeLike(addr))
 		}
 	}
 	switch {
 	case !good:
 	case !known:
-		j.say(Warning, check, "it is not known whether the name server can get "+strings.Join(j.site.DNSServers, " and ")+
-			", since you have no right to list all services or servicecidrs", "to get the right: quorate rbac --mode preflight")
+		j.say(Warning, check, "cannot check whether the DNS server can use "+strings.Join(j.site.DNSServers,
+			" and ")+": no permission to list Services or ServiceCIDRs cluster-wide", "to see the required permissions, run `quorate "+
+			"rbac --mode preflight`")
 	default:
-		j.say(OK, check, "the name server can have "+strings.Join(j.site.DNSServers, " and "), "")
+		j.say(OK, check, "the DNS server can use cluster IP "+strings.Join(j.site.DNSServers, " and "), "")
 	}
 }
 
@@ -69,9 +70,9 @@ func (j *judge) podCIDRs() {
 	})
 	outside := addresses.Outside(declared, seen)
 	if len(outside) == 0 {
-		text := "the pods have addresses in " + strings.Join(j.site.PodCIDRs, ", ")
+		text := "all pod IP addresses are within podCIDRs (" + strings.Join(j.site.PodCIDRs, ", ") + ")"
 		if len(seen) == 0 {
-			text = "no pod runs yet whose address could be compared"
+			text = "no pods are running yet, so podCIDRs was not compared with actual pod IP addresses"
 		}
 		j.say(OK, check, text, "")
 		return
@@ -85,9 +86,9 @@ func (j *judge) podCIDRs() {
 		avoid = services.Ranges
 	}
 	actual, _ := j.site.Ground.Pods.Ranges(avoid)
-	j.say(level, check, fmt.Sprintf("%d of %d addresses of pods are not in podCIDRs (%s), such as %s", len(outside), len(seen),
-		strings.Join(j.site.PodCIDRs, ", "), outside[0]), "write the ranges of all pods, most likely podCIDRs: ["+texts(actual)+
-		"]; the name server answers no others, and a replica with such an address would find nobody")
+	j.say(level, check, fmt.Sprintf("%d of %d pod IP addresses are outside podCIDRs (%s), for example %s", len(outside), len(seen),
+		strings.Join(j.site.PodCIDRs, ", "), outside[0]), "list every pod range, most likely podCIDRs: ["+texts(actual)+
+		"]; the DNS server only answers clients in these ranges, so a replica outside them could not resolve its peers")
 }
 
 // overlap checks that no two clusters share pod addresses, if pods reach one another by their addresses.
@@ -106,25 +107,25 @@ func (j *judge) overlap(sites []Site) {
 			if shared, found := addresses.Overlap(ranges(a.PodCIDRs), ranges(b.PodCIDRs)); found {
 				clean = false
 				j.say(Failed, check, fmt.Sprintf("the declared podCIDRs of %s and %s overlap in %s", a.Cluster, b.Cluster, shared),
-					"in a flat network every cluster needs its own range of pod addresses")
+					"in a flat network, every cluster needs its own pod CIDR")
 			}
 			switch shared, sure, found := addresses.Share(used[i], used[i+1+k]); {
 			case !found:
 			case sure:
 				clean = false
-				j.say(Failed, check, fmt.Sprintf("%s and %s both give their pods addresses in %s", a.Cluster, b.Cluster, shared),
-					"no flat network can connect them: one of the two clusters needs other pod addresses, which in most clusters means "+
-						"making it anew")
+				j.say(Failed, check, fmt.Sprintf("%s and %s both assign pod IP addresses from %s", a.Cluster, b.Cluster, shared),
+					"a flat network cannot connect clusters with overlapping pod CIDRs: change the pod CIDR of one cluster, which "+
+						"usually means recreating the cluster")
 			default:
 				clean = false
-				j.say(Warning, check, fmt.Sprintf("%s and %s seem to give their pods the same addresses, in %s", a.Cluster, b.Cluster,
-					shared), "check that the pods really have different addresses: some networks do not use the ranges that the nodes "+
-					"name, and clusters in one network may have subnets of their own")
+				j.say(Warning, check, fmt.Sprintf("%s and %s appear to assign pod IP addresses from the same range, %s", a.Cluster,
+					b.Cluster, shared), "check that the pod IP addresses do not overlap: some network plugins ignore the nodes' "+
+					"podCIDR, and clusters in one network may use separate subnets")
 			}
 		}
 	}
 	if clean {
-		j.say(OK, check, "no two clusters share a range of pod addresses, as far as the nodes, the pods and the topology say", "")
+		j.say(OK, check, "no overlapping pod CIDRs found in the nodes, the pods or the topology", "")
 	}
 }
 

@@ -15,17 +15,17 @@ func (j *judge) capacity() {
 	}
 	for _, p := range j.site.Pools {
 		fit, scaler := Fits(j.site.Ground.Nodes, p), j.site.Ground.Scaler
-		short := fmt.Sprintf("%s: room for only %d of %d replicas with %s CPU and %s memory%s%s", p.Name, fit, p.Replicas,
-			shown("cpu", p.CPU), shown("memory", p.Memory), apart(p), keptAway(j.site.Ground.Nodes, p))
+		short := fmt.Sprintf("%s: the nodes have capacity for only %d of %d replicas requesting %s CPU and %s memory%s%s", p.Name, fit,
+			p.Replicas, shown("cpu", p.CPU), shown("memory", p.Memory), apart(p), keptAway(j.site.Ground.Nodes, p))
 		switch {
 		case p.Replicas == 0:
-			j.say(OK, check, p.Name+": every replica has its place", "")
+			j.say(OK, check, p.Name+": no replicas left to schedule", "")
 		case fit < int64(p.Replicas) && scaler != "":
-			j.say(Warning, check, short+"; "+scaler+" may add nodes for the others",
-				"check that "+scaler+" may add nodes of this size, which the replicas' pods tolerate")
+			j.say(Warning, check, short+"; "+scaler+" may add nodes for the rest",
+				"check that "+scaler+" can add nodes that are large enough and whose taints the pods tolerate")
 		case fit < int64(p.Replicas):
-			j.say(Failed, check, short, "add nodes, or request less in the topology; if the cluster adds nodes by itself when pods need "+
-				"them, pass --skip-preflight to apply")
+			j.say(Failed, check, short, "add nodes, or lower the resource requests in the topology; if the cluster autoscales its "+
+				"nodes, pass --skip-preflight to apply")
 		default:
 			j.tight(check, p, fit)
 		}
@@ -52,12 +52,12 @@ func (j *judge) tight(check string, p Pool, fit int64) {
 			}
 		}
 		if len(nodes) > 0 && Fits(nodes, p) == 0 {
-			j.say(Warning, check, fmt.Sprintf("%s: no room for a replica in zone %s", p.Name, zone),
-				"make room there; otherwise the other zones get more replicas")
+			j.say(Warning, check, fmt.Sprintf("%s: no capacity for a replica in availability zone %s", p.Name, zone),
+				"add capacity in that zone; otherwise more replicas are scheduled in the other zones")
 			return
 		}
 	}
-	j.say(OK, check, fmt.Sprintf("%s: room for %d replicas, %d still to place%s", p.Name, fit, p.Replicas, apart(p)), "")
+	j.say(OK, check, fmt.Sprintf("%s: capacity for %d replicas, %d to schedule%s", p.Name, fit, p.Replicas, apart(p)), "")
 }
 
 // Fits returns how many replicas of a pool fit on the nodes if no others come. All replicas of a pool are alike, so the sum

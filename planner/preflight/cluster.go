@@ -17,12 +17,12 @@ func (j *judge) version() {
 	version := j.site.Ground.ServerVersion
 	switch {
 	case !semver.IsValid(version):
-		j.say(Warning, check, fmt.Sprintf("quorate could not read the version %q", version),
-			"check that it is a supported version of Kubernetes")
+		j.say(Warning, check, fmt.Sprintf("cannot parse the Kubernetes version %q", version),
+			"check that the cluster runs a supported Kubernetes version")
 	case j.settings.ZoneLabels && regions.IsBeforeZoneCopy(version):
-		j.say(Failed, check, fmt.Sprintf("this is Kubernetes %s, but locality.zone podLabel needs %s or newer (KEP-4742)", version,
-			regions.ZoneCopyVersion), "upgrade the cluster; or, before anything is installed, set locality.zone to statefulSetPerZone "+
-			"or none")
+		j.say(Failed, check, fmt.Sprintf("the cluster runs Kubernetes %s, but locality.zone podLabel requires %s or newer (KEP-4742)",
+			version, regions.ZoneCopyVersion), "upgrade the cluster; or, before the first installation, set locality.zone to "+
+			"statefulSetPerZone or none")
 	default:
 		j.say(OK, check, "Kubernetes "+version, "")
 	}
@@ -34,14 +34,14 @@ func (j *judge) zoneCopy() {
 	switch {
 	case !j.settings.ZoneLabels:
 	case j.site.ZoneCopy == regions.ZoneNotCopied:
-		j.say(Failed, check, "the API server does not copy a node's zone to its pods, but locality.zone podLabel needs that",
-			"turn on feature gate PodTopologyLabelsAdmission and admission plugin PodTopologyLabels, or choose another locality.zone")
+		j.say(Failed, check, "the API server does not copy a node's zone label to its pods, which locality.zone podLabel requires",
+			"enable feature gate PodTopologyLabelsAdmission and admission plugin PodTopologyLabels, or choose another locality.zone")
 	case j.site.ZoneCopy == regions.ZoneCopied:
-		j.say(OK, check, "the API server copies zones to pods", "")
+		j.say(OK, check, "the API server copies zone labels from nodes to pods", "")
 	default:
-		j.say(Warning, check, "it is not known whether the API server copies zones to pods: "+
-			cmp.Or(j.site.ZoneCopyUnknown, "it was not asked"),
-			"check that feature gate PodTopologyLabelsAdmission is on (it is by default since "+regions.ZoneCopyVersion+")")
+		j.say(Warning, check, "cannot check whether the API server copies zone labels from nodes to pods: "+
+			cmp.Or(j.site.ZoneCopyUnknown, "no dry run was attempted"),
+			"check that feature gate PodTopologyLabelsAdmission is enabled (the default since "+regions.ZoneCopyVersion+")")
 	}
 }
 
@@ -50,11 +50,12 @@ func (j *judge) rights() {
 		return
 	}
 	if n := len(j.site.Lacking); n > 0 {
-		j.say(Failed, "rights", "missing rights for "+j.site.Mode+": "+strings.Join(j.site.Lacking, "; "),
-			"an administrator can grant them: quorate rbac --mode "+j.site.Mode+" --cluster "+j.site.Cluster+" --user NAME")
+		j.say(Failed, "rights", "missing permissions for "+j.site.Mode+": "+strings.Join(j.site.Lacking, "; "),
+			"ask a cluster administrator to apply the output of `quorate rbac --mode "+j.site.Mode+" --cluster "+j.site.Cluster+
+				" --user NAME`")
 		return
 	}
-	j.say(OK, "rights", "all rights that "+j.site.Mode+" needs", "")
+	j.say(OK, "rights", "all permissions required for "+j.site.Mode+" are granted", "")
 }
 
 func (j *judge) classes() {
@@ -80,28 +81,30 @@ func (j *judge) class(check, name string, size int64) {
 	at := slices.IndexFunc(all, func(c regions.StorageClass) bool { return c.Name == name || name == "" && c.Default })
 	switch {
 	case at < 0 && name == "":
-		j.say(Failed, check, "the topology names no StorageClass, and the cluster has no default",
-			"name one in storage.className; there are: "+classNames(all))
+		j.say(Failed, check, "the topology specifies no StorageClass, and the cluster has no default StorageClass",
+			"set storage.className; available StorageClasses: "+classNames(all))
 		return
 	case at < 0:
-		j.say(Failed, check, "StorageClass "+name+" does not exist", "create it, or name another one in storage.className; there are: "+
-			classNames(all))
+		j.say(Failed, check, "StorageClass "+name+" does not exist", "create the StorageClass, or change storage.className; available "+
+			"StorageClasses: "+classNames(all))
 		return
 	}
 	c := all[at]
 	if !c.LateBinding {
-		j.say(Warning, check, c.Name+" ("+c.Provisioner+") makes a volume before its pod has a node, so the volume decides the zone",
-			"if volumes belong to a zone, use a class with volumeBindingMode WaitForFirstConsumer")
+		j.say(Warning, check, "StorageClass "+c.Name+" ("+c.Provisioner+") provisions a volume before its pod is scheduled, so the "+
+			"volume determines the pod's availability zone",
+			"if the volumes are zonal, use a StorageClass with volumeBindingMode WaitForFirstConsumer")
 	}
 	if !c.Expandable {
-		j.say(Warning, check, c.Name+" ("+c.Provisioner+") does not let volumes grow",
-			"use a class with allowVolumeExpansion if the data may grow: else a larger storage.size means `quorate replace --all`")
+		j.say(Warning, check, "StorageClass "+c.Name+" ("+c.Provisioner+") does not allow volume expansion",
+			"use a StorageClass with allowVolumeExpansion if the data may grow; otherwise increasing storage.size requires `quorate "+
+				"replace --all`")
 	}
 	slow, faster := regions.SlowDisk(c.Disk, size)
 	if slow != "" {
-		j.say(Warning, check, c.Name+" ("+c.Provisioner+") is slow for a database: "+slow,
-			"before the first apply, make a class with "+faster+" and name it in storage.className: volumes keep the class that they "+
-				"were made with")
+		j.say(Warning, check, "StorageClass "+c.Name+" ("+c.Provisioner+") is slow for a database: "+slow,
+			"before the first apply, create a StorageClass with "+faster+" and set it in storage.className; existing volumes cannot "+
+				"change their StorageClass")
 	}
 	if c.LateBinding && c.Expandable && slow == "" {
 		j.say(OK, check, c.Name+" ("+c.Provisioner+")", "")
@@ -137,7 +140,7 @@ func (j *judge) zones() {
 	if len(bare) > 0 && j.settings.ZoneLabels {
 		failed = true
 		j.say(Failed, check, "nodes without label topology.kubernetes.io/zone: "+strings.Join(bare, ", "),
-			"label the nodes; a replica on one of them would start without a zone")
+			"label the nodes; a replica scheduled on an unlabelled node would start without an availability zone")
 	}
 	for _, zone := range j.site.Zones {
 		if slices.Contains(live, zone) {
@@ -145,12 +148,13 @@ func (j *judge) zones() {
 		}
 		failed = true
 		if scaler := j.site.Ground.Scaler; scaler != "" {
-			j.say(Warning, check, "zone "+zone+" has no node for the replicas now, and "+scaler+" may add one",
-				"check that "+scaler+" may add nodes in this zone")
+			j.say(Warning, check, "availability zone "+zone+" currently has no node that can run the replicas; "+scaler+" may add one",
+				"check that "+scaler+" can add nodes in this zone")
 			continue
 		}
-		j.say(Failed, check, "zone "+zone+" has no node on which the replicas may run",
-			"add a node, correct its label, or remove the zone from the topology; there are: "+cmp.Or(strings.Join(live, ", "), "none"))
+		j.say(Failed, check, "availability zone "+zone+" has no node that can run the replicas",
+			"add a node, correct the nodes' zone labels, or remove the zone from the topology; zones with nodes: "+
+				cmp.Or(strings.Join(live, ", "), "none"))
 	}
 	if !failed {
 		j.say(OK, check, "nodes in "+strings.Join(live, ", "), "")
@@ -167,13 +171,14 @@ func (j *judge) quotas() {
 		need, known := j.asked(q.Resource)
 		if known && need > 0 && need > q.Hard-q.Used {
 			failed = true
-			j.say(Failed, check, fmt.Sprintf("ResourceQuota %s leaves %s of %s, but %s are needed", q.Name,
+			j.say(Failed, check, fmt.Sprintf("ResourceQuota %s has %s of %s left, but the deployment needs %s", q.Name,
 				shown(q.Resource, max(0, q.Hard-q.Used)), q.Resource, shown(q.Resource, need)),
-				"raise the quota, or request less in the topology")
+				"raise the quota, or lower the resource requests in the topology")
 		}
 	}
 	if !failed {
-		j.say(OK, check, noneOr("quotas leave enough", "no quota in the namespace", len(j.site.Ground.Quotas)), "")
+		j.say(OK, check, noneOr("the deployment fits the namespace's ResourceQuotas", "no ResourceQuota in the namespace",
+			len(j.site.Ground.Quotas)), "")
 	}
 }
 
@@ -215,13 +220,14 @@ func (j *judge) limits() {
 				if asked > 0 && (l.Min != nil && asked < *l.Min || l.Max != nil && asked > *l.Max) {
 					failed = true
 					j.say(Failed, check, fmt.Sprintf("LimitRange %s does not allow a container of %s to request %s of %s", l.Name, p.Name,
-						shown(l.Resource, asked), l.Resource), "change the LimitRange, or the requests in the topology")
+						shown(l.Resource, asked), l.Resource), "change the LimitRange, or the resource requests in the topology")
 				}
 			}
 		}
 	}
 	if !failed {
-		j.say(OK, check, noneOr("limits allow the requests", "no limit in the namespace", len(j.site.Ground.Limits)), "")
+		j.say(OK, check, noneOr("the resource requests are within the namespace's LimitRanges", "no LimitRange in the namespace",
+			len(j.site.Ground.Limits)), "")
 	}
 }
 
@@ -241,5 +247,5 @@ func noneOr(many, none string, count int) string {
 	if count == 0 {
 		return none
 	}
-	return "the " + many
+	return many
 }

@@ -21,12 +21,13 @@ func (j *judge) skew(sites []Site) {
 	slices.SortFunc(versions, semver.Compare)
 	versions = slices.Compact(versions)
 	if len(versions) < 2 {
-		j.say(OK, check, "all clusters that answered have the same minor version", "")
+		j.say(OK, check, "all reachable clusters run the same Kubernetes minor version", "")
 		return
 	}
 	if lowest, highest := versions[0], versions[len(versions)-1]; minor(highest)-minor(lowest) > 1 {
-		j.say(Warning, check, fmt.Sprintf("the clusters have Kubernetes %s", strings.Join(versions, ", ")),
-			"the oldest may lack features of the newest; keep the clusters within one minor version")
+		j.say(Warning, check, fmt.Sprintf("the clusters' Kubernetes versions are more than one minor version apart: %s",
+			strings.Join(versions, ", ")),
+			"keep the clusters within one minor version; the oldest may lack features that the newest has")
 		return
 	}
 	j.say(OK, check, "the clusters are within one minor version: "+strings.Join(versions, ", "), "")
@@ -56,13 +57,13 @@ func (j *judge) clocks(sites []Site) {
 			widest = max(widest, within)
 			if apart-within > clockLimit {
 				clean = false
-				j.say(Warning, check, fmt.Sprintf("the API servers of %s and %s are %s ± %s apart", a.Cluster, b.Cluster,
+				j.say(Warning, check, fmt.Sprintf("the clocks of the API servers in %s and %s differ by %s ± %s", a.Cluster, b.Cluster,
 					apart.Round(10*time.Millisecond), within.Round(10*time.Millisecond)),
-					"check that all nodes take their time from the same service")
+					"check that all nodes synchronise their clocks with the same time source (NTP)")
 			}
 		}
 	}
 	if clean {
-		j.say(OK, check, fmt.Sprintf("the clocks of the API servers agree, within ± %s", widest.Round(10*time.Millisecond)), "")
+		j.say(OK, check, fmt.Sprintf("the API servers' clocks are in sync (± %s)", widest.Round(10*time.Millisecond)), "")
 	}
 }

@@ -55,7 +55,7 @@ func ReadAnswers(output string) []Answer {
 		case parts[2] == "ok" && err == nil && micros >= 0:
 			a.RTT = time.Duration(micros) * time.Microsecond
 		case parts[2] == "failed":
-			a.Error = cmp.Or(parts[3], "it failed without a message")
+			a.Error = cmp.Or(parts[3], "failed without an error message")
 		default:
 			continue
 		}
@@ -90,7 +90,7 @@ func Learned(cluster, by string, asked []Question, answers []Answer) *Probe {
 	p := &Probe{By: by}
 	for _, q := range asked {
 		i := slices.IndexFunc(answers, func(a Answer) bool { return a.Kind == q.Kind && a.Target == q.Target })
-		a := Answer{Kind: q.Kind, Target: q.Target, Error: "the check gave no answer"}
+		a := Answer{Kind: q.Kind, Target: q.Target, Error: "the network check returned no result"}
 		if i >= 0 {
 			a = answers[i]
 		}
@@ -123,16 +123,16 @@ func (j *judge) clusterDNS() {
 	switch {
 	case d == nil:
 	case d.Unknown != "":
-		j.say(Warning, check, "it is not known which DNS answers the pods: "+d.Unknown,
-			"to get the right to look: quorate rbac --mode preflight")
+		j.say(Warning, check, "cannot detect which cluster DNS the pods use: "+d.Unknown,
+			"to see the required permissions, run `quorate rbac --mode preflight`")
 	case d.Program == "":
-		j.say(Warning, check, "the DNS that answers the pods was not recognised",
-			"make it send questions about the zone to the name server inside the cluster")
+		j.say(Warning, check, "the cluster DNS implementation was not recognised",
+			"configure the cluster DNS to forward queries for the deployment's DNS zone to quorate's in-cluster DNS server")
 	case d.Direct:
-		j.say(OK, check, d.Program+" needs no entry: the replicas ask the name server inside the cluster themselves", "")
+		j.say(OK, check, d.Program+" needs no stub domain entry: the replicas query quorate's in-cluster DNS server directly", "")
 	default:
-		j.say(OK, check, d.Program+"; if it does not find the replicas' names, `quorate dns stub --cluster "+j.site.Cluster+
-			"` prints the entry for it", "")
+		j.say(OK, check, d.Program+"; if it cannot resolve the replicas' DNS names, `quorate dns stub --cluster "+j.site.Cluster+
+			"` prints the stub domain entry to add", "")
 	}
 }
 
@@ -161,8 +161,8 @@ func (j *judge) paths(check string, p *Probe) {
 	for _, path := range p.Paths {
 		if path.Error != "" {
 			failed = true
-			j.say(Failed, check, fmt.Sprintf("no TCP connection to %s at %s: %s", path.To, path.Target, path.Error),
-				fmt.Sprintf("let the pods of %s reach the pods of %s at that port: check routes, firewalls and network policies", path.From,
+			j.say(Failed, check, fmt.Sprintf("cannot open a TCP connection to cluster %s at %s: %s", path.To, path.Target, path.Error),
+				fmt.Sprintf("allow pods in %s to reach pods in %s on that port: check routes, firewalls and NetworkPolicies", path.From,
 					path.To))
 			continue
 		}
@@ -178,7 +178,7 @@ func (j *judge) paths(check string, p *Probe) {
 	for _, to := range order {
 		trips = append(trips, to+" in "+Trip(slowest[to]))
 	}
-	j.say(OK, check, "reaches "+strings.Join(trips, ", "), "")
+	j.say(OK, check, "pods reach "+strings.Join(trips, ", "), "")
 }
 
 func (j *judge) names(check string, p *Probe) {
@@ -190,15 +190,15 @@ func (j *judge) names(check string, p *Probe) {
 		failed = true
 		if n.Kind == AskAuthority {
 			server, name, _ := strings.Cut(n.Target, "/")
-			j.say(Failed, check, fmt.Sprintf("name server %s does not answer for zone %s to a pod: %s", server, name, n.Error),
-				"check that it runs, and that pods can reach it at that port over UDP and TCP")
+			j.say(Failed, check, fmt.Sprintf("a pod cannot query DNS server %s for DNS zone %s: %s", server, name, n.Error),
+				"check that the DNS server is running, and that pods can reach its port over UDP and TCP")
 			continue
 		}
-		j.say(Failed, check, fmt.Sprintf("a pod cannot find the name %s: %s", n.Target, n.Error),
-			"fix the DNS of the cluster, or whatever forwards the zone there")
+		j.say(Failed, check, fmt.Sprintf("a pod cannot resolve %s: %s", n.Target, n.Error),
+			"fix the cluster DNS, or its forwarding of the deployment's DNS zone")
 	}
 	if !failed && len(p.Names) > 0 {
-		j.say(OK, check, fmt.Sprintf("a pod got an answer to each of %d questions", len(p.Names)), "")
+		j.say(OK, check, fmt.Sprintf("all %d DNS queries from a pod succeeded", len(p.Names)), "")
 	}
 }
 

@@ -75,9 +75,11 @@ func (j *judge) sleeps() {
 	for _, p := range j.site.Pools {
 		for _, c := range slices.Concat(p.Pod.InitContainers, p.Pod.Containers) {
 			if c.Lifecycle != nil && c.Lifecycle.PreStop != nil && c.Lifecycle.PreStop.Sleep != nil {
-				j.say(Failed, "server-version", fmt.Sprintf("this is Kubernetes %s, but container %s of %s has lifecycle.preStop.sleep, "+
-					"which needs %s or newer", version, c.Name, p.Name, sleepVersion),
-					"upgrade the cluster, or have the container run a sleep of its own (preStop.exec)")
+				j.say(Failed, "server-version", fmt.Sprintf("the cluster runs Kubernetes %s, but container %s of StatefulSet %s "+
+					"requires %s or newer: it uses a lifecycle.preStop.sleep hook, which older API servers reject by default "+
+					"(KEP-3960)", version, c.Name, p.Name, sleepVersion),
+					"upgrade the cluster; or, if the image has a sleep command (the official etcd image does not), replace the hook "+
+						"with preStop.exec")
 			}
 		}
 	}

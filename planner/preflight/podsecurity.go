@@ -15,7 +15,7 @@ func (j *judge) podSecurity() {
 	for _, t := range j.site.Trials {
 		switch {
 		case t.Refused != "":
-			j.say(Failed, check, fmt.Sprintf("the namespace takes no pods of %s: %s", t.Ref, t.Refused), j.settings.SecurityHint)
+			j.say(Failed, check, fmt.Sprintf("the namespace does not admit the pods of %s: %s", t.Ref, t.Refused), j.settings.SecurityHint)
 		case t.Unknown != "":
 			unknown = append(unknown, t.Unknown)
 		default:
@@ -24,10 +24,10 @@ func (j *judge) podSecurity() {
 	}
 	switch {
 	case len(unknown) > 0:
-		j.say(Warning, check, "a dry run did not show whether the namespace takes the pods: "+distinct(unknown)[0],
-			"to get the right to try (create pods): quorate rbac --mode plan; or compare the namespace's labels "+
-				"pod-security.kubernetes.io/… with the pods yourself")
+		j.say(Warning, check, "cannot check with a dry run whether the namespace admits the pods: "+distinct(unknown)[0],
+			"the dry run needs permission to create pods (see `quorate rbac --mode plan`); or check the pods against the namespace's "+
+				"pod-security.kubernetes.io/… labels manually")
 	case len(taken) == len(j.site.Trials):
-		j.say(OK, check, "the namespace takes the pods of "+strings.Join(taken, ", "), "")
+		j.say(OK, check, "the namespace admits the pods of "+strings.Join(taken, ", "), "")
 	}
 }

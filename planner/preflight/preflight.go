@@ -166,8 +166,8 @@ func (j *judge) say(level Level, check, message, hint string) {
 func (j *judge) unseen(check string, what ...string) bool {
 	for _, w := range what {
 		if slices.Contains(j.site.Ground.NotLooked, w) {
-			j.say(Warning, check, "this is not known, since you have no right to list "+w,
-				"to get the right: quorate rbac --mode preflight")
+			j.say(Warning, check, "not checked: no permission to list "+w,
+				"to see the required permissions, run `quorate rbac --mode preflight`")
 			return true
 		}
 	}

@@ -28,7 +28,7 @@ func (s *Stopped) Unwrap() error { return s.Err }
 
 // Account is the cause and the state of every cluster, in lines for people.
 func (s *Stopped) Account() string {
-	return strings.Join(append([]string{s.Err.Error(), "state of the clusters:"}, s.Where...), "\n")
+	return strings.Join(append([]string{s.Err.Error(), "cluster status:"}, s.Where...), "\n")
 }
 
 // account looks at every cluster once more, even after an abort.
@@ -41,13 +41,13 @@ func (x *execution) account(ctx context.Context, cause error) error {
 		stopped.Where = append(stopped.Where, "  "+where(v, cluster))
 	}
 	for _, cluster := range x.plan.NamespacesGoing() {
-		stopped.Where = append(stopped.Where, "  "+cluster+": its namespace is being deleted, and it was left alone")
+		stopped.Where = append(stopped.Where, "  "+cluster+": skipped, because its namespace is terminating")
 	}
 	for _, cluster := range x.plan.Mute() {
-		stopped.Where = append(stopped.Where, "  "+cluster+": did not answer when the run began, and was left alone")
+		stopped.Where = append(stopped.Where, "  "+cluster+": skipped, because it was unreachable when the run started")
 	}
 	for _, region := range x.plan.Evacuated() {
-		stopped.Where = append(stopped.Where, "  region "+region+": is evacuated, and was left alone")
+		stopped.Where = append(stopped.Where, "  region "+region+": skipped, because it is evacuated")
 	}
 	return stopped
 }
@@ -66,7 +66,7 @@ func (x *execution) restartHint(v view, cause error) string {
 		pod := planner.FindPod(v.states[id.Cluster], id)
 		touched := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, id) })
 		if pod != nil && pod.Running() && !pod.Ready && !touched {
-			return fmt.Sprintf("fix the cause, or restart %s if it hangs: `quorate restart %s`; then run the same command again", id, id)
+			return fmt.Sprintf("fix the cause, or if pod %s is hung, restart it with `quorate restart %s`; then re-run the command", id, id)
 		}
 	}
 	return ""
@@ -81,11 +81,11 @@ func replaceHint(x *execution, v view, cause error) string {
 	for _, id := range inOrder(x.Topology, v) {
 		state := v.states[id.Cluster]
 		if reason := regions.LostDisk(state, id); reason != "" {
-			return fmt.Sprintf("%s: `quorate replace %s` gives it another disk; then run the same command again", reason, id)
+			return fmt.Sprintf("%s: run `quorate replace %s` to give the replica a new volume, then re-run the command", reason, id)
 		}
 		if pod := planner.FindPod(state, id); pod != nil && pod.KeepsEnding() && x.Topology.RunsListMembers() {
-			return fmt.Sprintf("fix the reason that the log of %s gives, or run `quorate replace %s` if its disk is empty or damaged; "+
-				"then run the same command again", id, id)
+			return fmt.Sprintf("fix the error shown in the logs of pod %s, or run `quorate replace %s` if its volume is empty or "+
+				"corrupt; then re-run the command", id, id)
 		}
 	}
 	return ""
@@ -97,7 +97,7 @@ type outdated string
 func (e outdated) Error() string { return string(e) }
 
 // ErrOutdated is what errors.Is finds in the error of a step that no longer fits the clusters. A new plan does.
-var ErrOutdated = errors.New("something has changed since the plan was made")
+var ErrOutdated = errors.New("the clusters have changed since the plan was created")
 
 // Is makes errors.Is(err, ErrOutdated) true.
 func (e outdated) Is(target error) bool { return target == ErrOutdated }
@@ -132,23 +132,24 @@ func next(cause error) string {
 	case errors.As(cause, &paused):
 		return paused.next
 	case errors.As(cause, &empty):
-		return "bring it back with `quorate replace " + empty.replica.String() + "`, then run the same command again"
+		return "replace the replica with `quorate replace " + empty.replica.String() + "`, then re-run the command"
 	case errors.As(cause, &drill):
-		return "end what a drill left behind with `quorate drill revert`, then run the same command again"
+		return "remove the leftovers of an earlier drill with `quorate drill revert`, then re-run the command"
 	case errors.As(cause, &old):
-		return "run the same command again: it makes a new plan"
+		return "re-run the command to create a new plan"
 	case errors.As(cause, &foreign):
-		return "find out who changes it, then run the same command again: its plan shows what is there now"
+		return "find out which user or controller is modifying the StatefulSet, then re-run the command to plan from the current state"
 	case errors.As(cause, &fewer):
-		return "give the StatefulSet its replicas back (kubectl scale), then run the same command again"
+		return "restore the StatefulSet's replica count (kubectl scale), then re-run the command"
 	case errors.As(cause, &pod):
-		return "delete that pod while nothing else is down: its controller makes it anew as planned"
+		return "delete the modified pod while all other replicas are ready; the StatefulSet controller recreates it from the planned " +
+			"template"
 	case errors.As(cause, &denied):
-		return "give the pods a pull secret, by a patch of the topology (imagePullSecrets), then run the same command again"
+		return "add imagePullSecrets to the pods with a patch in the topology, then re-run the command"
 	case errors.As(cause, &broken):
-		return "fix the reason, such as a wrong image in the topology, then run the same command again"
+		return "fix the cause (for example, a wrong image in the topology), then re-run the command"
 	case errors.Is(cause, ErrStopped), errors.Is(cause, context.Canceled): // last, since whatever ends a run also cuts off its requests
-		return "run the same command again to continue"
+		return "re-run the command to continue"
 	}
 	return ""
 }
@@ -156,14 +157,14 @@ func next(cause error) string {
 // where describes one cluster in a line: how many replicas are ready, the partition, and which replicas are in trouble.
 func where(v view, cluster string) string {
 	if err := v.errs[cluster]; err != nil {
-		return fmt.Sprintf("%s: does not answer: %s", cluster, reason(err))
+		return fmt.Sprintf("%s: unreachable: %s", cluster, reason(err))
 	}
 	state := v.states[cluster]
 	var parts []string
 	for _, set := range state.StatefulSets {
 		parts = append(parts, poolLine(state, set))
 	}
-	return cluster + ": " + cmp.Or(strings.Join(append(parts, remains(state)...), "; "), "nothing is installed")
+	return cluster + ": " + cmp.Or(strings.Join(append(parts, remains(state)...), "; "), "not installed")
 }
 
 // remains describes what is left of pools whose StatefulSet was deleted.
@@ -176,7 +177,7 @@ func remains(state regions.ClusterState) []string {
 		switch {
 		case planner.FindSet(state, pod.ID.Pool) != nil:
 		case pod.Terminating:
-			pods = append(pods, pod.ID.Pod()+" (ending)")
+			pods = append(pods, pod.ID.Pod()+" (terminating)")
 		default:
 			pods = append(pods, pod.ID.Pod())
 		}
@@ -203,7 +204,7 @@ func poolLine(state regions.ClusterState, set regions.StatefulSetState) string {
 		up++
 	}
 	slices.Sort(troubles)
-	line := fmt.Sprintf("%s %d of %d ready, %d at the newest template, partition %d", set.Name, up, set.Replicas, updated, set.Partition)
+	line := fmt.Sprintf("%s %d/%d ready, %d up to date, partition %d", set.Name, up, set.Replicas, updated, set.Partition)
 	if len(troubles) > 0 {
 		line += " (" + strings.Join(troubles, "; ") + ")"
 	}

@@ -17,7 +17,7 @@ import (
 // they cannot be told anything, so the step waits.
 func (s stepBase) readdress(ctx context.Context, seen view, id regions.ReplicaID) error {
 	if err := s.tellAddresses(ctx, seen, append(updated(seen), id)); err != nil {
-		return notYet("the database to note where its members are: " + err.Error())
+		return notYet("the database to update its members' addresses: " + err.Error())
 	}
 	return nil
 }
@@ -88,10 +88,11 @@ func (s stepBase) tellAddresses(ctx context.Context, seen view, ids []regions.Re
 			failed = s.changeAddress(ctx, seen, id, list)
 		}
 		if pod := planner.FindPod(seen.states[id.Cluster], id); failed != nil && pod != nil && pod.Up() {
-			return fmt.Errorf("have the members look for %s where it is: %w", id, failed)
+			return fmt.Errorf("update the member address of %s: %w", id, failed)
 		}
 		if failed != nil {
-			s.emit(s.stepEvent(EventNote, s.step, fmt.Sprintf("the others are told the address of %s once it runs: %v", id, failed)))
+			s.emit(s.stepEvent(EventNote, s.step, fmt.Sprintf("the member address of %s will be updated once its pod is running: %v",
+				id, failed)))
 		}
 	}
 	return nil
@@ -105,7 +106,7 @@ func (s stepBase) changeAddress(ctx context.Context, seen view, id regions.Repli
 		return err
 	}
 	s.step.Cluster = id.Cluster // the journal names the cluster of this replica, whatever cluster the step is for
-	detail := fmt.Sprintf("tell the members the new address of %s: %s", id, how.Wanted(db.host(id), s.Profile.SeedPort))
+	detail := fmt.Sprintf("update the member address of %s to %s", id, how.Wanted(db.host(id), s.Profile.SeedPort))
 	if err := s.intend(detail, seen); err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (s stepBase) readAddress(seen view, id regions.ReplicaID, list string) (mem
 			return "", false, err
 		}
 		if len(members.Of(id)) == 0 {
-			return "", false, fmt.Errorf("no member has the address of %s", id)
+			return "", false, fmt.Errorf("no database member has the address of %s", id)
 		}
 		how.Key, how.KeyValue = how.Member, members.Of(id)[0].ID
 	}
@@ -149,7 +150,7 @@ func (d database) anyoneAbout(ctx context.Context, seen view, about regions.Repl
 			return result.Stdout, nil
 		}
 		if err == nil {
-			err = fmt.Errorf("exit %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
+			err = fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
 		}
 		failed = fmt.Errorf("%s: %w", id, err)
 	}

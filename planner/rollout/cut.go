@@ -24,11 +24,12 @@ const (
 )
 
 // errNoEffect: the replicas still reach what the drill was to cut them off from.
-var errNoEffect = errors.New("the drill has no effect: either the clusters' network does not enforce NetworkPolicies, or another policy " +
-	"lets the replicas through")
+var errNoEffect = errors.New("the drill did not block any traffic: either the clusters' network plugin does not enforce " +
+	"NetworkPolicies, or another NetworkPolicy allows the traffic")
 
 // errNoMeasure: it would be impossible to see whether the drill has an effect.
-var errNoMeasure = errors.New("these replicas do not reach what the drill is to cut them off from even now, or cannot tell")
+var errNoMeasure = errors.New("cannot measure the drill's effect: the connections that it would block already fail, or cannot be " +
+	"tested, from these replicas")
 
 func (c cut) begin(ctx context.Context) error {
 	clusters, fault := planner.ClustersWith(c.step.Payload.Targets), c.step.Payload.Fault
@@ -51,7 +52,7 @@ func (c cut) begin(ctx context.Context) error {
 
 // strikes announces that from now on something may be lost. The drill's duration counts from when its effect was seen.
 func (c cut) strikes() {
-	c.emit(c.stepEvent(EventFault, c.step, "from now on: "+c.step.Summary))
+	c.emit(c.stepEvent(EventFault, c.step, "injecting failure: "+c.step.Summary))
 }
 
 // awaitEffect waits until the cut has an effect. Isolated replicas that still reach the others, although the network
@@ -87,7 +88,8 @@ func (c cut) awaitEnd(ctx context.Context, reaches func(context.Context) (bool, 
 
 func (c cut) reconnect(ctx context.Context) error {
 	targets := c.step.Payload.Targets
-	c.emit(c.stepEvent(EventNote, c.step, "connections outlast the partition, so these replicas are restarted: "+joinReplicas(targets)))
+	c.emit(c.stepEvent(EventNote, c.step, "restarting these replicas, because their established connections survived the network "+
+		"partition: "+joinReplicas(targets)))
 	c.strikes()
 	return c.each(planner.ClustersWith(targets), func(cluster string) error {
 		return c.Faults.Begin(ctx, cluster, planner.FaultRestart, in(cluster, targets))
@@ -102,7 +104,7 @@ func (c cut) ends(ctx context.Context, within time.Duration, reaches func(contex
 		clusters: clusters, deadline: within, recheck: time.Second,
 		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
 			if reached, err := reaches(ctx); reached || err != nil {
-				return []string{"the drill to have an effect"}, nil
+				return []string{"the drill's NetworkPolicy to block traffic"}, nil
 			}
 			return nil, nil
 		},
@@ -151,7 +153,7 @@ func running(v view, ids []regions.ReplicaID) (regions.ReplicaID, error) {
 			return id, nil
 		}
 	}
-	return regions.ReplicaID{}, errors.New("none of these replicas runs: " + joinReplicas(ids))
+	return regions.ReplicaID{}, errors.New("none of these replicas is running: " + joinReplicas(ids))
 }
 
 // apiServer is where a pod finds the API server of its cluster (kubernetes.io, "Accessing the Kubernetes API from a Pod").
@@ -173,7 +175,7 @@ func (c cut) answers(ctx context.Context, id regions.ReplicaID, hook kustomize.H
 	case err != nil:
 		return false, err
 	case result.ExitCode == commandNotFound:
-		return false, fmt.Errorf("%s has no %s", id, argv[0])
+		return false, fmt.Errorf("pod %s has no %s executable", id, argv[0])
 	}
 	return result.Output().Succeeded(hook), nil
 }
@@ -185,10 +187,10 @@ const commandNotFound = 127
 func (c cut) over(ctx context.Context) error {
 	reached, err := c.reaches(ctx)
 	if err != nil {
-		return fmt.Errorf("it is not known whether the drill lasted to its end: %w", err)
+		return fmt.Errorf("cannot verify that traffic stayed blocked until the end of the drill: %w", err)
 	}
 	if reached {
-		return errors.New("the drill ended before its time: these replicas are let through again: " + joinReplicas(c.step.Payload.Targets))
+		return errors.New("the drill ended early: traffic is no longer blocked for " + joinReplicas(c.step.Payload.Targets))
 	}
 	return nil
 }

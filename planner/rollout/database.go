@@ -34,7 +34,7 @@ func (d database) verifyIdentity(ctx context.Context, v view) error {
 // agreedID asks one replica of every cluster for the database's own ID, and lists those that did not tell. It fails if
 // the answers differ from each other or from the ID on record.
 func (d database) agreedID(ctx context.Context, v view, recorded string) (id string, missing []string, err error) {
-	id, whence := recorded, "the record"
+	id, whence := recorded, "the state ConfigMap"
 	for _, t := range d.askIDs(ctx, v) {
 		switch {
 		case t.missing != "":
@@ -42,8 +42,8 @@ func (d database) agreedID(ctx context.Context, v view, recorded string) (id str
 		case id == "":
 			id, whence = t.id, t.replica.String()
 		case t.id != id:
-			return "", nil, fmt.Errorf("%s belongs to database %s, but %s says %s: there are two databases; find out which one is the "+
-				"real one, and change neither before that", t.replica, regions.InLine(t.id), whence, regions.InLine(id))
+			return "", nil, fmt.Errorf("%s reports database cluster ID %s, but %s has %s: there are two separate databases; do not "+
+				"change either until you know which one holds your data", t.replica, regions.InLine(t.id), whence, regions.InLine(id))
 		}
 	}
 	return id, missing, nil
@@ -79,11 +79,11 @@ func (d database) readID(ctx context.Context, id regions.ReplicaID) (clusterID, 
 	hook := d.Profile.Hooks.ClusterID
 	result, err := d.exec(ctx, id, hook.Command(d.dialled(id), d.Profile.SeedPort), hook.TimeoutDuration())
 	if err != nil {
-		return "", fmt.Sprintf("%s to tell its cluster ID (%v)", id, err)
+		return "", fmt.Sprintf("%s to report its database cluster ID (%v)", id, err)
 	}
 	clusterID, err = hook.Extract(result.Stdout)
 	if err != nil {
-		return "", fmt.Sprintf("%s to tell its cluster ID (%s)", id, firstLine(result.Stderr+result.Stdout))
+		return "", fmt.Sprintf("%s to report its database cluster ID (%s)", id, firstLine(result.Stderr+result.Stdout))
 	}
 	return clusterID, ""
 }
@@ -159,7 +159,8 @@ func (d database) stillEmpty(ctx context.Context) error {
 			v := d.observeAll(ctx, d.clusters())
 			for _, state := range v.all() {
 				if record := state.Record.Database; record.ClusterID != "" || record.Installed != "" {
-					return nil, outdated(state.Cluster + " records a database that was installed after the plan was made")
+					return nil, outdated("the state ConfigMap in " + state.Cluster + " shows that a database was installed after the " +
+						"plan was created")
 				}
 			}
 			return v.silent(d.clusters()), nil
@@ -175,7 +176,7 @@ func (d database) record(ctx context.Context, change func(*regions.DatabaseRecor
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record the database in %s: %w", cluster, err)
+			return fmt.Errorf("record the database in the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -186,10 +187,10 @@ func (d database) readMembership(ctx context.Context, id regions.ReplicaID) (mem
 	ask := d.Profile.Hooks.Handover.Ask
 	result, err := d.exec(ctx, id, ask.Command(d.dialled(id), d.Profile.SeedPort), ask.TimeoutDuration())
 	if err != nil {
-		return membership{}, notYet(fmt.Sprintf("%s to say whether it leads (%v)", id, err))
+		return membership{}, notYet(fmt.Sprintf("%s to report whether it is the leader (%v)", id, err))
 	}
 	if result.ExitCode != 0 {
-		return membership{}, fmt.Errorf("%w: exit %d: %s", errNoAnswer, result.ExitCode, lastLine(result.Stderr+result.Stdout))
+		return membership{}, fmt.Errorf("%w: exit code %d: %s", errNoAnswer, result.ExitCode, lastLine(result.Stderr+result.Stdout))
 	}
 	var s membership
 	s.member, s.leader, err = answers.ReadLeader(ask, result.Stdout)

@@ -41,8 +41,8 @@ func (b stepBase) awaitDeleted(ctx context.Context, refs ...regions.ObjectRef) e
 	}), nextForFinalizers)
 }
 
-const nextForFinalizers = "fix the controller that owns the object's finalizer, or remove the finalizer (kubectl edit); " +
-	"then run the same command again"
+const nextForFinalizers = "fix the controller that owns the object's finalizer, or remove the finalizer (kubectl edit); then re-run the " +
+	"command"
 
 // ifOverdue adds the next step to the error of a wait that timed out while all clusters were reachable.
 func ifOverdue(err error, next string) error {

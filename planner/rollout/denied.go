@@ -34,7 +34,7 @@ func ifRejected(err error) error {
 		return advised{err, regions.OneLine(hint) + "; then re-run the command"}
 	}
 	if planner.RejectsImmutableField(err.Error()) {
-		return advised{err, "revert the immutable field in the topology or in the base; then re-run the command"}
+		return advised{err, "revert the change to the immutable field in the topology or in your own manifests; then re-run the command"}
 	}
 	return err
 }

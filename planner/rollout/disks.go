@@ -17,7 +17,8 @@ func (b stepBase) keepsDisks(v view, targets []regions.ReplicaID) error {
 	}
 	for _, state := range v.all() {
 		if state.NamespaceTerminating {
-			return outdated(fmt.Sprintf("%s: somebody deleted namespace %s, and all that is in it goes", state.Cluster, state.Namespace))
+			return outdated(fmt.Sprintf("%s: namespace %s is terminating, and everything in it will be deleted", state.Cluster,
+				state.Namespace))
 		}
 	}
 	for _, id := range targets {

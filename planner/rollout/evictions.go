@@ -75,11 +75,11 @@ func (x *execution) refuseEvictions(ctx context.Context, clusters []string) (lea
 	}
 	_ = group.Wait() // each fills its own slot
 	if ctx.Err() == nil {
-		x.tellEvictions("evictions are not refused in %s while replicas of other clusters are updated, so drain no nodes there until "+
-			"this run has ended: %s", clusters, errs)
+		x.tellEvictions("cannot block pod evictions in %s while replicas in other clusters are updated; do not drain nodes there until "+
+			"this run finishes: %s", clusters, errs)
 	}
 	for _, id := range slices.Concat(allowed...) {
-		leaving = append(leaving, "the eviction of "+id.String()+", which was allowed before")
+		leaving = append(leaving, "the previously admitted eviction of pod "+id.String()+" to finish")
 	}
 	return leaving
 }
@@ -94,7 +94,7 @@ func (x *execution) allowEvictions(ctx context.Context, clusters []string) {
 		group.Go(func() error { errs[i] = x.Evictions.Release(ctx, cluster); return nil })
 	}
 	_ = group.Wait() // each fills its own slot
-	x.tellEvictions("evictions in %s are refused for up to two minutes more: %s", clusters, errs)
+	x.tellEvictions("cannot unblock pod evictions in %s; they stay blocked for up to two more minutes: %s", clusters, errs)
 }
 
 // tellEvictions notes the clusters where this failed, each once in a run, and the reason of the first.

@@ -46,7 +46,7 @@ func (x breaking) begin(ctx context.Context, clusters []string) {
 	group := x.Clock.Group()
 	group.Go(func() error {
 		for x.Clock.Wait(renewing, nil, faultRenewal) {
-			x.inEach(renewing, clusters, "renew the failure, which then ends by itself", x.Faults.Renew)
+			x.inEach(renewing, clusters, "extend the injected failure, so it will expire automatically", x.Faults.Renew)
 		}
 		return nil
 	})
@@ -90,7 +90,7 @@ func (x breaking) mend(ctx context.Context) []string {
 	if len(clusters) == 0 {
 		return nil
 	}
-	left := x.inEach(ctx, clusters, "end the failure", x.Faults.End)
+	left := x.inEach(ctx, clusters, "revert the injected failure", x.Faults.End)
 	x.broken.mu.Lock()
 	defer x.broken.mu.Unlock()
 	x.broken.clusters = left
@@ -138,7 +138,7 @@ func (f faultStep) strike(ctx context.Context, seen view) error {
 	targets := f.step.Payload.Targets
 	clusters := planner.ClustersWith(targets)
 	breaking{f.execution}.begin(ctx, clusters)
-	f.emit(f.stepEvent(EventFault, f.step, "from now on: "+f.step.Summary)) // measurements count from here
+	f.emit(f.stepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements count from here
 	return f.each(clusters, func(cluster string) error {
 		return f.Faults.Begin(ctx, cluster, f.step.Payload.Fault, in(cluster, targets))
 	})
@@ -167,7 +167,7 @@ func (f faultStep) verify(ctx context.Context) error {
 	}
 	lasts, err := time.ParseDuration(f.step.Payload.Duration)
 	if err != nil {
-		return fmt.Errorf("a failure of %q: %w", f.step.Payload.Duration, err)
+		return fmt.Errorf("invalid failure duration %q: %w", f.step.Payload.Duration, err)
 	}
 	began, cuts := f.Now(), f.step.Payload.Fault.Cuts()
 	left := func() time.Duration { return max(0, lasts-f.Now().Sub(began)) }
@@ -183,11 +183,11 @@ func (f faultStep) verify(ctx context.Context) error {
 				return nil, nil
 			case !cuts && len(f.back(v)) > 0: // or the watch does not show yet that they went
 				if back := f.back(f.observeAll(ctx, f.clusters())); len(back) > 0 {
-					return nil, fmt.Errorf("the failure ended by itself before its time, since nobody renewed it: %s serve again",
-						joinReplicas(back))
+					return nil, fmt.Errorf("the injected failure expired early because it was not renewed; these replicas are serving "+
+						"again: %s", joinReplicas(back))
 				}
 			}
-			return []string{fmt.Sprintf("the failure to have lasted %s", lasts)}, nil
+			return []string{fmt.Sprintf("the failure duration of %s to elapse", lasts)}, nil
 		},
 	})
 }
@@ -201,7 +201,7 @@ func (f faultStep) back(v view) []regions.ReplicaID {
 }
 
 func endsEarly(fallen []regions.ReplicaID) error {
-	return fmt.Errorf("the drill ends early, since other replicas went down: %s", joinReplicas(fallen))
+	return fmt.Errorf("the drill was aborted because replicas that it did not target went down: %s", joinReplicas(fallen))
 }
 
 // fallen lists the replicas outside the drill whose pods are gone or terminating. A pod that exists but is not ready
@@ -229,7 +229,7 @@ func (h healStep) perform(ctx context.Context) error {
 			var missing []string
 			left := breaking{h.execution}.mend(ctx)
 			for _, cluster := range left {
-				missing = append(missing, cluster+" to end the failure")
+				missing = append(missing, "the injected failure in "+cluster+" to be reverted")
 			}
 			return missing, nil
 		},

@@ -24,7 +24,7 @@ type Fence interface {
 }
 
 // ErrNoMajority is the error of a run that does not have the Leases of most voting clusters.
-var ErrNoMajority = errors.New("a run needs the lock of most regions")
+var ErrNoMajority = errors.New("the deployment lock requires the Leases of a majority of regions")
 
 // convene finds out which clusters decide who runs, and takes the next epoch once this run has the Leases of most of
 // them. From then on, what an earlier run decides on an older picture fails.
@@ -93,10 +93,10 @@ func (c convention) noMajority(standing regions.Standing) error {
 	decides := c.deciding(standing)
 	lacking, alone := decides.Lacking(c.has), ""
 	if lacking != decides.Beside && standing.By != "" {
-		alone = ", by what " + standing.By + " alone says"
+		alone = " (according to " + standing.By + " only)"
 	}
-	return fmt.Errorf("%w: %s have a vote%s, and this run has the lock of %s", ErrNoMajority, strings.Join(lacking.Voters, ", "), alone,
-		strings.Join(c.having, ", "))
+	return fmt.Errorf("%w: the lock quorum consists of %s%s, but this run holds the Lease only in %s", ErrNoMajority,
+		strings.Join(lacking.Voters, ", "), alone, strings.Join(c.having, ", "))
 }
 
 func (c convention) has(cluster string) bool { return slices.Contains(c.having, cluster) }
@@ -112,7 +112,7 @@ func (c convention) readTerms(ctx context.Context) (map[string]regions.Term, int
 		})
 	}
 	if err := group.Wait(); err != nil {
-		return nil, 0, fmt.Errorf("read who decides on the lock: %w", err)
+		return nil, 0, fmt.Errorf("read the members of the lock quorum: %w", err)
 	}
 	known, epochs := map[string]regions.Term{}, []int{}
 	for i, cluster := range c.having {
@@ -155,7 +155,7 @@ func (c convention) tellTerms(ctx context.Context, decide regions.Standing, term
 		}
 	}
 	if !c.carried(decide, took) {
-		return fmt.Errorf("take the lock of most regions: %w", errors.Join(errs...))
+		return fmt.Errorf("acquire the deployment lock in a majority of regions: %w", errors.Join(errs...))
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (c convention) markSets(ctx context.Context, epoch int) error {
 		for _, pool := range c.Topology.Pools(declared) {
 			group.Go(func() error {
 				if err := c.Fence.Mark(ctx, cluster, pool.Name, epoch); err != nil {
-					return fmt.Errorf("mark StatefulSet %s in %s as this run's: %w", pool.Name, cluster, err)
+					return fmt.Errorf("annotate StatefulSet %s in %s with this run's lock epoch: %w", pool.Name, cluster, err)
 				}
 				return nil
 			})
@@ -193,7 +193,7 @@ func (l *lock) overtaken(v view) {
 	for _, state := range v.all() {
 		for _, set := range state.StatefulSets {
 			if regions.LaterEpoch(set.Epoch, l.epoch()) {
-				l.end(fmt.Errorf("StatefulSet %s in %s belongs to a later run by now", set.Name, state.Cluster))
+				l.end(fmt.Errorf("a newer run has taken over StatefulSet %s in %s", set.Name, state.Cluster))
 				return
 			}
 		}

@@ -150,9 +150,9 @@ func (v view) silent(clusters []string) []string {
 	var out []string
 	for _, cluster := range clusters {
 		if err := v.errs[cluster]; err != nil {
-			out = append(out, fmt.Sprintf("%s to answer (%s)", cluster, reason(err)))
+			out = append(out, fmt.Sprintf("cluster %s to become reachable (%s)", cluster, reason(err)))
 		} else if _, known := v.states[cluster]; !known {
-			out = append(out, "a first look at "+cluster)
+			out = append(out, "the first response from cluster "+cluster)
 		}
 	}
 	return out

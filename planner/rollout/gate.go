@@ -44,7 +44,7 @@ func (g gate) awaitHealthyFor(ctx context.Context, interval time.Duration) error
 		case len(missing) > 0:
 			open.disturb()
 		case open.lasted(now, g.excused.restarts(v)) < interval:
-			missing = []string{fmt.Sprintf("a second healthy answer, %s after the first", interval)}
+			missing = []string{fmt.Sprintf("a second successful health check, %s after the first", interval)}
 		case !last: // the interval is zero
 			err = g.database().verifyIdentity(ctx, v)
 			fallthrough
@@ -93,7 +93,7 @@ func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
 	}
 	if space := g.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
 		len(answers.JudgeWithout(g.rules().WhileFull(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))) == 0 {
-		missing = []string{"the database to take writes again: " + planner.FullText(*space)}
+		missing = []string{"the database to accept writes again: " + planner.FullText(*space)}
 	}
 	return missing, whole
 }

@@ -21,10 +21,19 @@ func (x *execution) goneSets(v view) []string {
 		cluster, pool, _ := strings.Cut(key, "/")
 		state, seen := v.states[cluster]
 		if seen && x.sizes[key] > 0 && !x.anew[key] && planner.FindSet(state, pool) == nil && !removes(x.plan, cluster) {
-			out = append(out, fmt.Sprintf("StatefulSet %s of %s, which somebody deleted", pool, cluster))
+			out = append(out, fmt.Sprintf("StatefulSet %s/%s", cluster, pool))
 		}
 	}
 	return out
+}
+
+// awaitedSets words the StatefulSets that are gone as things to wait for.
+func (x *execution) awaitedSets(v view) []string {
+	gone := x.goneSets(v)
+	for i := range gone {
+		gone[i] += " to be recreated (another client deleted it)"
+	}
+	return gone
 }
 
 // removes tells whether a plan itself deletes the StatefulSets of a cluster.
@@ -42,7 +51,6 @@ func endWithoutSets(ctx context.Context, x *execution, watched view) error {
 	if len(gone) == 0 {
 		return nil
 	}
-	return fmt.Errorf("while this run lasted, somebody deleted what it was about: %s: run the same command again, which makes it anew "+
-		"around the pods that are left",
-		strings.Join(gone, "; "))
+	return fmt.Errorf("%s: deleted by another client during this run; re-run the command to recreate it without restarting its "+
+		"remaining pods", strings.Join(gone, ", "))
 }

@@ -16,7 +16,7 @@ import (
 type guard struct{ stepBase }
 
 // errWaited: nothing is in the way any more, but something was.
-var errWaited = errors.New("something was in the way before")
+var errWaited = errors.New("the step had to wait, so its safety checks must be repeated")
 
 // guardRecheck is how often a guard reads all clusters while something is in the way.
 const guardRecheck = heartbeat / 10
@@ -48,7 +48,7 @@ func (g guard) runAfter(ctx context.Context, targets []regions.ReplicaID, prepar
 			return err
 		}
 		if g.Now().Sub(began) > 2*g.timeout() {
-			return fmt.Errorf("gave up after %s: replicas keep going down and coming back", 2*g.timeout())
+			return fmt.Errorf("timed out after %s: replicas keep alternating between ready and not ready", 2*g.timeout())
 		}
 		if err := g.gate().awaitHealthy(ctx); err != nil {
 			return err
@@ -210,7 +210,7 @@ func (g guard) forbids(ctx context.Context, v view, targets []regions.ReplicaID)
 	if !g.plan.Promise.InForce {
 		return nil // nothing was initialised, so nothing is promised
 	}
-	if unseen := append(unseenSets(v), g.goneSets(v)...); len(unseen) > 0 {
+	if unseen := append(unseenSets(v), g.awaitedSets(v)...); len(unseen) > 0 {
 		return unseen
 	}
 	if g.step.Payload.Missing {
@@ -243,7 +243,8 @@ func unseenSets(v view) []string {
 	for _, state := range v.all() {
 		for _, set := range state.StatefulSets {
 			if set.ObservedGeneration < set.Generation {
-				out = append(out, fmt.Sprintf("the StatefulSet controller of %s to process the newest %s", state.Cluster, set.Name))
+				out = append(out, fmt.Sprintf("the StatefulSet controller in %s to observe the latest generation of %s", state.Cluster,
+					set.Name))
 			}
 		}
 	}
@@ -260,7 +261,7 @@ func (b stepBase) promiseBlocker(v view, others map[regions.ReplicaID]string, ta
 	}
 	exposure := members.Exposure(slices.AppendSeq(slices.Clone(targets), maps.Keys(others))...)
 	if reason := planner.BreaksPromise(exposure, b.plan.PromisedMeanwhile()); reason != "" {
-		return []string{fmt.Sprintf("enough replicas to keep the promise: without %s %s", joinReplicas(targets), reason)}
+		return []string{fmt.Sprintf("enough ready replicas to meet the survival goal: with %s down, %s", joinReplicas(targets), reason)}
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ type membership struct {
 func (s membership) leads() bool { return s.member == s.leader }
 
 // errNoAnswer: the replica's command ran and did not succeed; it is not known whether it leads.
-var errNoAnswer = errors.New("it does not answer")
+var errNoAnswer = errors.New("the leader query failed")
 
 // handover moves leadership away from a replica before it is taken down.
 type handover struct {
@@ -46,17 +46,17 @@ func (h handover) moveAway(ctx context.Context, seen view) error {
 		own, serves, err := h.targetMembership(ctx, seen)
 		switch {
 		case err != nil:
-			return fmt.Errorf("find out whether %s leads: %w", target, err)
+			return fmt.Errorf("check whether %s is the leader: %w", target, err)
 		case serves && own.leader == "":
-			return notYet(target.String() + " to know who leads") // it may become the next leader
+			return notYet(target.String() + " to report a leader") // it may become the next leader
 		case !serves || !own.leads():
 			return nil
 		case moved == handovers:
-			return fmt.Errorf("%s leads the database and was left alone: quorate moved leadership away %d times, but it came back",
-				target, moved)
+			return fmt.Errorf("%s is the database leader and was not taken down: leadership was transferred away %d times, but returned "+
+				"each time", target, moved)
 		}
 		if err := h.moveLeadership(ctx, seen, own); err != nil {
-			return fmt.Errorf("%s leads the database and was left alone: %w", target, err)
+			return fmt.Errorf("%s is the database leader and was not taken down: %w", target, err)
 		}
 		seen = h.observeAll(ctx, h.clusters())
 	}
@@ -71,8 +71,8 @@ func (h handover) targetMembership(ctx context.Context, seen view) (own membersh
 	}
 	own, err = h.database().readMembership(ctx, target)
 	if errors.Is(err, errNoAnswer) {
-		h.emit(h.stepEvent(EventNote, h.step, fmt.Sprintf("%s runs but does not say whether it leads, so leadership is not moved: %v",
-			target, err)))
+		h.emit(h.stepEvent(EventNote, h.step, fmt.Sprintf("skipping the leadership transfer: %s is running but does not report whether "+
+			"it is the leader: %v", target, err)))
 		return membership{}, false, nil
 	}
 	return own, err == nil, err
@@ -88,16 +88,16 @@ func (h handover) moveLeadership(ctx context.Context, seen view, own membership)
 			return unclear
 		}
 		if err == nil {
-			err = errors.New("the command succeeded, but leadership did not move")
+			err = errors.New("the transfer command succeeded, but the leader did not change")
 		}
 		if failed == nil {
-			failed = fmt.Errorf("leadership cannot be moved to %s: %w", id, err)
+			failed = fmt.Errorf("cannot transfer leadership to %s: %w", id, err)
 		} else {
 			failed = fmt.Errorf("%w; nor to %s: %w", failed, id, err)
 		}
 	}
 	if failed == nil {
-		return errors.New("no other replica is healthy enough to lead")
+		return errors.New("no other replica is healthy enough to become the leader")
 	}
 	return fmt.Errorf("%w; check these replicas", failed)
 }
@@ -109,7 +109,7 @@ func (h handover) offer(ctx context.Context, seen view, own membership, id regio
 		return err
 	}
 	if next.leader != own.member {
-		return errors.New("it does not follow the leader")
+		return errors.New("that replica does not follow the current leader")
 	}
 	return h.moveTo(ctx, seen, id, next.member)
 }
@@ -121,7 +121,7 @@ func (h handover) moveTo(ctx context.Context, seen view, to regions.ReplicaID, m
 	if err != nil {
 		return err
 	}
-	detail := fmt.Sprintf("move leadership from %s to %s", target, to)
+	detail := fmt.Sprintf("transfer leadership from %s to %s", target, to)
 	if err := h.intend(detail, seen); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (h handover) moveTo(ctx context.Context, seen view, to regions.ReplicaID, m
 		return err
 	}
 	if !result.Output().Succeeded(move) {
-		return fmt.Errorf("exit %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
+		return fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
 	}
 	h.emit(h.stepEvent(EventNote, h.step, detail))
 	return h.wrote("leadership of "+to.String(), "")
@@ -152,7 +152,7 @@ func (h handover) away(ctx context.Context, moved bool) (bool, error) {
 			case err != nil && !errors.Is(err, errNoAnswer):
 				return retryChanged(err, h.target.Cluster)
 			}
-			return []string{h.target.String() + " to follow another leader"}, nil
+			return []string{h.target.String() + " to follow a new leader"}, nil
 		},
 	})
 	return away, err

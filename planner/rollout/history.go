@@ -44,7 +44,7 @@ const historyPatience = 5 * time.Second
 
 // errNoRecord: the first apply makes a cluster's record. The history must not, since a missing record has a meaning of
 // its own.
-var errNoRecord = errors.New("the cluster has no record yet")
+var errNoRecord = errors.New("the cluster has no state ConfigMap yet")
 
 func moment(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
@@ -162,8 +162,8 @@ func (h *history) heard(cluster string, run regions.RunRecord, err error) {
 	h.mu.Unlock()
 	if news {
 		h.emit(Event{
-			Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("%s did not record how far this run is, so `quorate history` may show "+
-				"less; the run goes on: %s", cluster, reason(err)),
+			Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("cannot record this run's progress in %s; the run continues, but "+
+				"`quorate history` may be incomplete: %s", cluster, reason(err)),
 		})
 	}
 }

@@ -23,10 +23,11 @@ func (j joinStep) presentable(ctx context.Context, seen view, toVote bool) error
 	}
 	own := j.Own.Own(ctx, pod.ID)
 	if why := planner.UnfitMember(j.Topology, state, *pod, own); why != "" {
-		return errors.New(why + ". It has no vote yet: mend the Secret there, and give the same command after a minute or two")
+		return errors.New(why + "; the new member is not a voter yet: fix the Secret in its cluster, wait a minute or two, then re-run " +
+			"the command")
 	}
 	if toVote && own.Unseen != "" {
-		return notYet(pod.ID.String() + " to show its certificates: " + regions.OneLine(own.Unseen))
+		return notYet("the certificates of pod " + pod.ID.String() + " to become readable: " + regions.OneLine(own.Unseen))
 	}
 	return nil
 }

@@ -33,7 +33,8 @@ func (w waits) leave(ctx context.Context, until wait) error {
 	if !without || w.ByHand {
 		return nil
 	}
-	return fmt.Errorf("%s has not answered for more than %s, and the others can go on without it: %w", cluster, silence, err)
+	return fmt.Errorf("cluster %s has been unreachable for more than %s, and the other clusters can continue without it: %w", cluster,
+		silence, err)
 }
 
 // foretell adds to the message of a wait for a silent cluster how the wait ends if nothing changes, and what can be
@@ -47,10 +48,10 @@ func (w waits) foretell(e *Event, until wait, began time.Time) {
 	end := e.Until.Format(time.TimeOnly) + " UTC"
 	switch {
 	case without:
-		e.Message += ", until " + end + "; the others can go on without it now: interrupt this, and run the same command again"
+		e.Message += ", until " + end + "; to continue without this cluster now, interrupt the run and re-run the command"
 	case w.GoesOn != nil && !w.ByHand:
-		e.Message += ", until " + end + " at most; before that, this goes on without it as soon as the others can"
+		e.Message += ", until " + end + " at the latest; the run continues without this cluster as soon as that is safe"
 	default:
-		e.Message += ", until " + end + "; then the run ends, and the same command goes on from there"
+		e.Message += ", until " + end + "; the run then stops, and you can re-run the command to continue"
 	}
 }

@@ -97,7 +97,7 @@ func (l *lock) gone() error {
 	if l.ended == nil {
 		return nil
 	}
-	return fmt.Errorf("the lock was lost, so nothing more is written: %w", l.ended)
+	return fmt.Errorf("this run lost the deployment lock and makes no further changes: %w", l.ended)
 }
 
 // check says why the run may not write now. Leases that were not renewed in time
@@ -118,10 +118,10 @@ func (l *lock) check() error {
 	var late []string
 	for _, cluster := range slices.Sorted(maps.Keys(l.renewed)) {
 		if !l.fresh(cluster) {
-			late = append(late, fmt.Sprintf("%s (last %s ago)", cluster, l.now().Sub(l.renewed[cluster]).Round(time.Second)))
+			late = append(late, fmt.Sprintf("%s (last renewed %s ago)", cluster, l.now().Sub(l.renewed[cluster]).Round(time.Second)))
 		}
 	}
-	return notYet("the Leases of most regions to be renewed: " + strings.Join(late, ", "))
+	return notYet("the lock's Leases to be renewed in a majority of regions: " + strings.Join(late, ", "))
 }
 
 func (l *lock) fresh(cluster string) bool {
@@ -161,8 +161,8 @@ func (x *execution) takeLock(ctx context.Context) (func(), error) {
 	return func() {
 		if err := release(); err != nil {
 			x.emit(Event{
-				Type: EventNote, Message: fmt.Sprintf("the lock was not released everywhere; it expires by itself in %s: %v",
-					x.LeaseTTL, err),
+				Type: EventNote, Message: fmt.Sprintf("cannot release the deployment lock in every cluster; it expires automatically in "+
+					"%s: %v", x.LeaseTTL, err),
 			})
 		}
 	}, nil
@@ -191,7 +191,7 @@ func (x *execution) take(ctx, renewing context.Context, leases *leaseSet, cluste
 				x.emit(Event{Type: EventNote, Cluster: cluster, Message: text})
 			})
 			if err != nil {
-				return fmt.Errorf("lock %s in %s: %w", x.plan.Deployment, cluster, err)
+				return fmt.Errorf("acquire the lock of deployment %s in %s: %w", x.plan.Deployment, cluster, err)
 			}
 			leases.add(cluster)
 			x.lock.extend(cluster, sent) // Acquire may have waited long before it wrote: renew at once
@@ -237,7 +237,7 @@ func (r *renewal) renewLease(ctx context.Context) time.Duration {
 	if !r.failing {
 		r.failing = true
 		r.emit(Event{
-			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("the Lease in %s was not renewed, trying again: %s", r.cluster,
+			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("cannot renew the lock's Lease in %s, retrying: %s", r.cluster,
 				reason(err)),
 		})
 	}
@@ -254,8 +254,8 @@ func (r *renewal) regain(ctx context.Context, lost error) time.Duration {
 	}
 	if !known {
 		r.emit(Event{
-			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run has lost the Lease in %s, and goes on with "+
-				"those of most regions: %s", r.cluster, reason(lost)),
+			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run lost the lock's Lease in %s, but still holds a majority "+
+				"of regions and continues: %s", r.cluster, reason(lost)),
 		})
 	}
 	sent := r.Now()

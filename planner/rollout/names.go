@@ -25,7 +25,7 @@ func (n names) missing(ctx context.Context, v view, targets []regions.ReplicaID)
 		}
 		pod := planner.FindPod(state, id)
 		if pod == nil || len(pod.IPs) == 0 {
-			missing = append(missing, id.String()+": pod has no address yet")
+			missing = append(missing, id.String()+": pod has no IP address yet")
 			continue
 		}
 		if blocker := n.blocker(ctx, *pod); blocker != "" {
@@ -40,12 +40,12 @@ func (n names) blocker(ctx context.Context, pod regions.PodState) string {
 	name := dns.ReplicaName(n.Topology, pod.ID)
 	answer, err := n.Authority.Lookup(ctx, name)
 	if err != nil {
-		return fmt.Sprintf("%s: its name: %v", pod.ID, err)
+		return fmt.Sprintf("%s: DNS lookup failed: %v", pod.ID, err)
 	}
 	if !dns.NamesPod(answer, pod.IPs) {
 		got, want := slices.Sorted(slices.Values(answer)), slices.Sorted(slices.Values(pod.IPs))
-		return fmt.Sprintf("%s: the name server answers %s with [%s], but the pod has [%s]",
-			pod.ID, strings.TrimSuffix(name, "."), strings.Join(got, " "), strings.Join(want, " "))
+		return fmt.Sprintf("%s: DNS name %s resolves to [%s], but the pod's IP addresses are [%s]", pod.ID, strings.TrimSuffix(name,
+			"."), strings.Join(got, " "), strings.Join(want, " "))
 	}
 	return ""
 }

@@ -46,7 +46,7 @@ func (a applyStep) recordOwnership(ctx context.Context) error {
 		return pin(r, v)
 	})
 	if err != nil {
-		return fmt.Errorf("record in %s what quorate owns: %w", a.step.Cluster, err)
+		return fmt.Errorf("record the managed objects in the state ConfigMap in %s: %w", a.step.Cluster, err)
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func introduce(ctx context.Context, x *execution) error {
 		if !state.Empty() || regions.Emptied(x.Topology, state.Cluster, v.all()) {
 			continue
 		}
-		detail := "record that " + state.Cluster + " is new"
+		detail := "record that cluster " + state.Cluster + " is new"
 		if err := x.Journal.Append(journal.Entry{Event: journal.StepIntended, Step: "new", Detail: detail}); err != nil {
 			return err
 		}
@@ -99,8 +99,8 @@ func pin(r *regions.Record, v view) error {
 		word := regions.RebuiltNow(cluster, telling)
 		if pinned := r.Clusters[cluster]; pinned != "" && pinned != state.UID && !word.Replaces(pinned, state.UID) &&
 			!regions.Identified(cluster, state.UID, states) {
-			return fmt.Errorf("%s was recorded as the cluster with UID %s, but is now %s: correct its context, or look at `quorate plan` "+
-				"if it was rebuilt", cluster, pinned, state.UID)
+			return fmt.Errorf("cluster %s is recorded with UID %s, but its context now points to a cluster with UID %s: correct the "+
+				"context, or run `quorate plan` if the cluster was rebuilt", cluster, pinned, state.UID)
 		}
 		r.Clusters[cluster] = state.UID
 		if word.UID == state.UID && word.UID != "" {

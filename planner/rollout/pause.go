@@ -18,7 +18,7 @@ type removalPaused struct {
 }
 
 func (e removalPaused) Error() string {
-	return "stopped before the next irreversible step, and released the lock: " + e.by
+	return "stopped before the next irreversible step and released the deployment lock: " + e.by
 }
 
 func (removalPaused) Is(target error) bool { return target == ErrRemovalPaused || target == ErrStopped }

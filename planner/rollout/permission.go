@@ -20,7 +20,7 @@ const (
 )
 
 // errNotPermitted: the run has to wait for people or for the time of day, which may take longer than any cluster.
-var errNotPermitted = errors.New("the run waits for somebody")
+var errNotPermitted = errors.New("the run is waiting for a resume, an approval or a maintenance window")
 
 // forbidden says what the step has to wait for before it may take the targets down, or add a replica; empty: nothing. A
 // rollback only takes back what was allowed, and replicas that do not start by themselves, or are missing, may be
@@ -35,11 +35,11 @@ func (g guard) forbidden(v view, targets []regions.ReplicaID) (Awaited, string) 
 	}
 	region := g.step.Region
 	if slices.Contains(rollout.Approve, region) && !regions.Approved(states, region, g.Run) {
-		return AwaitsApproval, fmt.Sprintf("`quorate approve %s`, as rollout.approve asks%s", region,
-			tooFewApproved(v.all(), region, g.Run))
+		return AwaitsApproval, fmt.Sprintf("`quorate approve %s` (required by rollout.approve)%s", region, tooFewApproved(v.all(),
+			region, g.Run))
 	}
 	if opens := rollout.Opens(g.Now()); !opens.IsZero() {
-		return AwaitsWindow, "the next window of rollout.windows, which opens at " + opens.Format(time.RFC3339)
+		return AwaitsWindow, "the next maintenance window (rollout.windows), which opens at " + opens.Format(time.RFC3339)
 	}
 	return "", ""
 }
@@ -55,7 +55,7 @@ func tooFewApproved(states []regions.ClusterState, region, run string) string {
 	if len(heard) == 0 {
 		return ""
 	}
-	return "; one was heard in " + strings.Join(heard, ", ") + " alone, and most clusters must hear it"
+	return "; an approval is recorded only in " + strings.Join(heard, ", ") + ", but must be recorded in a majority of clusters"
 }
 
 // heard returns the states with what people said, as far as enough clusters have heard it. Regions that the run leaves
@@ -75,7 +75,7 @@ func (x *execution) paused(v view) string {
 
 // errPaused ends a drill or an evacuation before it takes any replica down.
 func errPaused(by string) error {
-	return fmt.Errorf("%s: run the same command again after `quorate resume`", by)
+	return fmt.Errorf("%s: run `quorate resume`, then re-run the command", by)
 }
 
 // awaitPermission waits until nothing forbids the step any more. A pause ends the wait with an error if the plan still removes a member.

@@ -107,7 +107,8 @@ func (x *execution) guardSets(ctx context.Context, abort context.CancelCauseFunc
 // first, since a watch may be older than the run's own writes.
 func (x *execution) holdForeign(ctx context.Context, cluster, pool string) error {
 	p := stepBase{
-		execution: x, step: planner.Step{ID: cluster + "/hold/" + pool, Cluster: cluster, Summary: "hold " + cluster + "/" + pool},
+		execution: x, step: planner.Step{ID: cluster + "/hold/" + pool, Cluster: cluster, Summary: "Pin the partition of StatefulSet " +
+			cluster + "/" + pool},
 	}.pools()
 	var foreign error
 	err := p.onFresh(ctx, pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
@@ -141,7 +142,7 @@ func (x *execution) complete(cluster string, set *regions.StatefulSetState) erro
 		x.sizes[key] = set.Replicas
 		return nil
 	}
-	who, when := "somebody", ""
+	who, when := "another client", ""
 	if managers := slices.DeleteFunc(slices.Clone(set.ReplicasManagers), func(m string) bool {
 		return m == planner.RolloutManager
 	}); len(managers) > 0 {
@@ -150,8 +151,8 @@ func (x *execution) complete(cluster string, set *regions.StatefulSetState) erro
 	if !set.ReplicasTime.IsZero() {
 		when = " at " + set.ReplicasTime.UTC().Format(time.RFC3339)
 	}
-	return scaledIn{fmt.Errorf("%s scaled StatefulSet %s in %s from %d to %d replicas%s, while this run lasted", who, set.Name, cluster,
-		most, set.Replicas, when)}
+	return scaledIn{fmt.Errorf("%s scaled StatefulSet %s in %s from %d to %d replicas%s, during this run", who, set.Name, cluster, most,
+		set.Replicas, when)}
 }
 
 // ends tells whether the run itself ends the replicas of a set.
@@ -178,7 +179,7 @@ func (x *execution) lastLook(ctx context.Context) error {
 		return nil // this run was not to update any replica
 	}
 	clusters := x.clusters()
-	look := stepBase{execution: x, step: planner.Step{ID: "last-look", Summary: "look at every replica once more"}}
+	look := stepBase{execution: x, step: planner.Step{ID: "last-look", Summary: "Verify the revision and image of every replica"}}
 	err := look.waits().await(ctx, wait{
 		clusters: clusters, deadline: x.timeout(),
 		stillMissing: func(_ context.Context, v view) ([]string, error) {
@@ -212,7 +213,8 @@ func (x *execution) lastLook(ctx context.Context) error {
 // image by hand: that one stays as it is, whatever its revision says.
 func (x *execution) unproved(state regions.ClusterState, set regions.StatefulSetState) ([]string, error) {
 	if set.ObservedGeneration < set.Generation {
-		return []string{fmt.Sprintf("the StatefulSet controller of %s to process the newest %s", state.Cluster, set.Name)}, nil
+		return []string{fmt.Sprintf("the StatefulSet controller in %s to observe the latest generation of %s", state.Cluster,
+			set.Name)}, nil
 	}
 	image := planner.DatabaseImage(planner.NewestTemplate(set), x.Topology, x.Profile)
 	var missing []string
@@ -220,10 +222,10 @@ func (x *execution) unproved(state regions.ClusterState, set regions.StatefulSet
 		switch {
 		case pod.ID.Pool != set.Name || pod.ID.Ordinal >= set.Replicas || pod.Terminating || x.plan.HoldsBack(pod.ID):
 		case pod.Revision != set.UpdateRevision:
-			missing = append(missing, fmt.Sprintf("%s to run revision %s instead of %s", pod.ID, set.UpdateRevision, pod.Revision))
+			missing = append(missing, fmt.Sprintf("pod %s to run revision %s instead of %s", pod.ID, set.UpdateRevision, pod.Revision))
 		case planner.OtherVersion(pod.Image, image):
-			return nil, otherImage{fmt.Errorf("%s runs image %s, and its StatefulSet says %s: somebody changed the pod itself", pod.ID,
-				regions.InLine(pod.Image), regions.InLine(image))}
+			return nil, otherImage{fmt.Errorf("pod %s runs image %s, but its StatefulSet specifies %s: the pod was modified directly",
+				pod.ID, regions.InLine(pod.Image), regions.InLine(image))}
 		}
 	}
 	return missing, nil

@@ -28,7 +28,7 @@ func (p pools) setRollout(ctx context.Context, seen view, set *regions.StatefulS
 	}
 	version, err := p.StatefulSets.SetRollout(ctx, p.step.Cluster, set.Name, replicas, partition, set.ResourceVersion)
 	if err != nil {
-		return fmt.Errorf("set %s: %w", detail, err)
+		return fmt.Errorf("update StatefulSet %s: %w", detail, err)
 	}
 	return p.wrote("StatefulSet/"+set.Name, version)
 }
@@ -63,7 +63,7 @@ func (p pools) until(ctx context.Context, recheck time.Duration, do func(context
 func poolIn(v view, cluster, pool string) (*regions.StatefulSetState, error) {
 	set := planner.FindSet(v.states[cluster], pool)
 	if set == nil {
-		return nil, fmt.Errorf("StatefulSet %s of %s %s", pool, cluster, planner.MissingSet(v.states[cluster], pool))
+		return nil, fmt.Errorf("StatefulSet %s/%s %s", cluster, pool, planner.MissingSet(v.states[cluster], pool))
 	}
 	return set, nil
 }
@@ -80,7 +80,7 @@ func (p pools) recordRelease(ctx context.Context, pool string, released bool) er
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("record in %s whether the partition of %s is held: %w", p.step.Cluster, pool, err)
+		return fmt.Errorf("record in %s whether the partition of StatefulSet %s is pinned: %w", p.step.Cluster, pool, err)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ import (
 
 // ErrStopped ends a run that was asked to stop after the current step. The same
 // command goes on later.
-var ErrStopped = errors.New("stopped after the current step, as you asked")
+var ErrStopped = errors.New("stopped after the current step, as requested")
 
 // Work is what a run needs besides its plan.
 type Work struct {
@@ -98,10 +98,10 @@ type execution struct {
 // plan must not be refused. Clusters that did not answer when it was made are left alone, and their replicas count as down.
 func Run(ctx context.Context, ports Ports, work Work, plan *planner.Plan) error {
 	if len(plan.Refusals) > 0 {
-		return fmt.Errorf("the plan is refused and cannot run: %s", regions.OneLine(plan.Refusals[0].Message))
+		return fmt.Errorf("cannot run a refused plan: %s", regions.OneLine(plan.Refusals[0].Message))
 	}
 	if plan.ReadOnly {
-		return errors.New("the plan cannot run: it was made with --read-only")
+		return errors.New("cannot run a plan that was created with --read-only")
 	}
 	x := &execution{
 		Ports: ports, Work: work, plan: plan, fleet: newFleet(), number: map[string]int{},
@@ -218,7 +218,7 @@ func (x *execution) markInstalled(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record the installation in %s (the next apply records it): %w", cluster, err)
+			return fmt.Errorf("record the installation in the state ConfigMap in %s (the next apply retries this): %w", cluster, err)
 		}
 	}
 	return x.Journal.Append(journal.Entry{Event: journal.StepDone, Step: "installed"})

@@ -92,11 +92,11 @@ func (r roster) readFrom(ctx context.Context, seen view, witnesses []regions.Rep
 	case agreed:
 		return members, nil
 	case len(said) > 0:
-		return nil, notYet("the clusters to agree on the members of the database")
+		return nil, notYet("all clusters to report the same database members")
 	case len(errs) > 0:
 		return nil, notYet("the database to list its members (" + errs[0].Error() + ")")
 	}
-	return nil, notYet("a replica that is ready, to list the members of the database")
+	return nil, notYet("a ready replica from which to list the database members")
 }
 
 func (r roster) ask(ctx context.Context, id regions.ReplicaID) (regions.DatabaseMembers, error) {
@@ -108,7 +108,7 @@ func (r roster) ask(ctx context.Context, id regions.ReplicaID) (regions.Database
 	return planner.QueryMembers(r.Topology, how, func(hook kustomize.Hook) (string, error) {
 		result, err := r.database().exec(ctx, id, hook.Command(r.database().dialled(id), r.Profile.SeedPort), hook.TimeoutDuration())
 		if err == nil && result.ExitCode != 0 {
-			err = fmt.Errorf("exit %d: %s", result.ExitCode, refusal(result))
+			err = fmt.Errorf("exit code %d: %s", result.ExitCode, refusal(result))
 		}
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", id, err)
@@ -167,7 +167,7 @@ func (r roster) tell(ctx context.Context, seen view, hook kustomize.Hook, about 
 func (r roster) runIn(
 	ctx context.Context, replicas []regions.ReplicaID, hook kustomize.Hook, about *regions.ReplicaID, members []string,
 ) (string, error) {
-	var later error = notYet("a replica that is ready, to tell the database")
+	var later error = notYet("a ready replica in which to run the membership command")
 	for _, id := range replicas {
 		host := r.database().dialled(id)
 		if about != nil {
@@ -182,13 +182,14 @@ func (r roster) runIn(
 		case r.lock.gone() != nil:
 			return "", r.lock.gone()
 		case err != nil:
-			later = notYet(fmt.Sprintf("%s to take a command (%s)", id, reason(err)))
+			later = notYet(fmt.Sprintf("pod %s to accept the membership command (%s)", id, reason(err)))
 		case result.Output().Succeeded(hook):
 			return result.Stdout, nil
 		case r.Profile.Members.Later(said):
-			later = notYet("the database to be ready for it (" + refusal(result) + ")")
+			later = notYet("the database to accept the membership change (" + refusal(result) + ")")
 		default:
-			return "", fmt.Errorf("the database, asked in %s, refused it: exit %d: %s", id, result.ExitCode, refusal(result))
+			return "", fmt.Errorf("the database rejected the membership command in pod %s: exit code %d: %s", id, result.ExitCode,
+				refusal(result))
 		}
 	}
 	return "", later
@@ -239,7 +240,7 @@ func (b stepBase) noteMove(ctx context.Context, id regions.ReplicaID, kind regio
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("record in %s how far %s has come: %w", id.Cluster, id.Pod(), err)
+		return fmt.Errorf("record the progress of the membership change of %s/%s: %w", id.Cluster, id.Pod(), err)
 	}
 	return nil
 }
@@ -252,7 +253,7 @@ func (b stepBase) endMove(ctx context.Context, id regions.ReplicaID, also func(*
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("record in %s that %s is through: %w", id.Cluster, id.Pod(), err)
+		return fmt.Errorf("record that the membership change of %s/%s is complete: %w", id.Cluster, id.Pod(), err)
 	}
 	return nil
 }

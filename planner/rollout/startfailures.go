@@ -54,7 +54,7 @@ func (p *startFailures) judge(state regions.ClusterState, id regions.ReplicaID) 
 	if !p.lasted(pod.UID, allowed) {
 		return nil
 	}
-	err := fmt.Errorf("%s does not start: %s (image %s)", id, planner.WaitsFor(*pod), regions.InLine(pod.Image))
+	err := fmt.Errorf("pod %s fails to start: %s (image %s)", id, planner.WaitsFor(*pod), regions.InLine(pod.Image))
 	if deniesImage(*pod) {
 		return imageDenied{err}
 	}
@@ -79,7 +79,7 @@ func (p *startFailures) judgeMissing(state regions.ClusterState, id regions.Repl
 	if !p.lasted(id.String(), p.allowed("CrashLoopBackOff")) {
 		return nil
 	}
-	err := fmt.Errorf("%s cannot be created: %s", id, regions.InLine(set.CreateFailure))
+	err := fmt.Errorf("pod %s cannot be created: %s", id, regions.InLine(set.CreateFailure))
 	if strings.Contains(set.CreateFailure, regions.DrillName("")) {
 		return drilled{err}
 	}

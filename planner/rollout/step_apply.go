@@ -69,7 +69,7 @@ func (a applyStep) apply(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	if slices.Contains(a.step.Payload.Anew, ref) {
 		if err := a.Objects.Delete(ctx, a.step.Cluster, ref); err != nil {
-			return fmt.Errorf("delete %s in %s to create it again: %w", ref, a.step.Cluster, err)
+			return fmt.Errorf("delete %s in %s to recreate it: %w", ref, a.step.Cluster, err)
 		}
 		if err := a.awaitDeleted(ctx, ref); err != nil {
 			return err
@@ -133,8 +133,8 @@ func (b stepBase) deleteOwned(ctx context.Context, ref regions.ObjectRef) error 
 		ManagedBy() []string
 	}](err); ok {
 		b.emit(Event{
-			Type: EventNote, Cluster: b.step.Cluster, Message: fmt.Sprintf("%s is not deleted, since someone else uses it now: %v", ref,
-				foreign),
+			Type: EventNote, Cluster: b.step.Cluster, Message: fmt.Sprintf("not deleting %s, because it now has another manager: %v",
+				ref, foreign),
 		})
 		return nil
 	}

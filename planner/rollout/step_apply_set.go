@@ -17,7 +17,7 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	state, err := a.settled(ctx, ref.Name)
 	if err != nil {
-		return fmt.Errorf("read %s before applying %s: %w", a.step.Cluster, ref, err)
+		return fmt.Errorf("read cluster %s before applying %s: %w", a.step.Cluster, ref, err)
 	}
 	if set := planner.FindSet(state, ref.Name); set != nil {
 		object = regions.WithVolumes(object, set.Volumes) // only a StatefulSet that is made anew gets others
@@ -38,7 +38,7 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 		return fmt.Errorf("wait before applying %s in %s: %w", ref, a.step.Cluster, err)
 	}
 	if err := a.hold(ctx, ref.Name); err != nil {
-		return fmt.Errorf("hold %s in %s before applying it: %w", ref, a.step.Cluster, err)
+		return fmt.Errorf("pin the partition of %s in %s before applying it: %w", ref, a.step.Cluster, err)
 	}
 	return a.apply(ctx, object)
 }
@@ -49,7 +49,7 @@ func (a applyStep) asBefore(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	state, err := a.settled(ctx, ref.Name)
 	if err != nil {
-		return fmt.Errorf("read %s before creating %s: %w", a.step.Cluster, ref, err)
+		return fmt.Errorf("read cluster %s before creating %s: %w", a.step.Cluster, ref, err)
 	}
 	if planner.FindSet(state, ref.Name) != nil {
 		return nil // an earlier run made it
@@ -74,7 +74,7 @@ func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterSta
 			}
 			state = v.states[a.step.Cluster]
 			if slices.Contains(state.Ending, pool) {
-				return []string{fmt.Sprintf("StatefulSet %s of %s to be gone, which was deleted", pool, a.step.Cluster)}, nil
+				return []string{fmt.Sprintf("the deletion of StatefulSet %s/%s to finish", a.step.Cluster, pool)}, nil
 			}
 			return nil, nil
 		},
@@ -87,7 +87,7 @@ func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterSta
 func (a applyStep) known(ctx context.Context, pool string) error {
 	return a.pools().onFresh(ctx, pool, func(_ context.Context, _ view, set *regions.StatefulSetState) error {
 		if set.CurrentRevision == "" {
-			return notYet(fmt.Sprintf("the StatefulSet controller of %s to see %s", a.step.Cluster, pool))
+			return notYet(fmt.Sprintf("the StatefulSet controller in %s to observe %s", a.step.Cluster, pool))
 		}
 		return nil
 	})

@@ -22,7 +22,7 @@ func (c certificatesStep) satisfied(ctx context.Context) (bool, string) {
 	if len(v.silent(c.concerned())) > 0 || c.due(v) != "" || c.unproven(v) {
 		return false, ""
 	}
-	return true, "the replicas of " + c.step.Cluster + " have the certificates that they need"
+	return true, "the replica certificates in " + c.step.Cluster + " are up to date"
 }
 
 func (c certificatesStep) due(v view) string {
@@ -35,9 +35,9 @@ func (c certificatesStep) due(v view) string {
 	}
 	switch wanted := c.step.Payload; {
 	case present.Generation < wanted.Generation:
-		return "the certificate authority is replaced"
+		return "the CA is being rotated"
 	case certificates.IssuedBefore(*present, wanted.IssuedAfter):
-		return "new ones were asked for"
+		return "renewal was requested"
 	}
 	return ""
 }
@@ -101,7 +101,7 @@ func (c certificatesStep) shown(ctx context.Context, trusted *string) error {
 			v := c.observeAll(ctx, clusters)
 			missing := v.silent(clusters)
 			if why := c.due(v); len(missing) == 0 && why != "" && !c.trustsEnough(v) {
-				missing = append(missing, fmt.Sprintf("the certificates of %s (%s)", c.step.Cluster, why))
+				missing = append(missing, fmt.Sprintf("the certificates in %s to be updated (%s)", c.step.Cluster, why))
 			}
 			if len(missing) > 0 {
 				return missing, nil
@@ -123,7 +123,7 @@ func (c certificatesStep) unshown(
 ) []string {
 	shown, err := c.Certificates.Shown(ctx, id, state)
 	if err != nil {
-		return []string{fmt.Sprintf("%s to show its certificate (%v)", id, err)}
+		return []string{fmt.Sprintf("pod %s to present its certificate (%v)", id, err)}
 	}
 	if shown {
 		return nil
@@ -131,8 +131,8 @@ func (c certificatesStep) unshown(
 	if reload := c.Profile.Certificates.Reload; len(reload) > 0 && c.Now().Sub(reloaded[id]) >= reloadsApart {
 		reloaded[id] = c.Now()
 		if _, err := c.database().exec(ctx, id, reload, reloadsApart); err != nil {
-			return []string{fmt.Sprintf("%s to read its new certificate (%v)", id, err)}
+			return []string{fmt.Sprintf("pod %s to reload its certificate (%v)", id, err)}
 		}
 	}
-	return []string{id.String() + " to show its new certificate; the kubelet brings it into the pod within a minute or two"}
+	return []string{"pod " + id.String() + " to present its new certificate (the kubelet updates mounted Secrets within a minute or two)"}
 }

@@ -47,7 +47,7 @@ func (c certificatesStep) dueOfOthers(v view) string {
 		changed = certificates.IssuedAnew // other steps change whom they trust
 	}
 	if len(c.yetToIssue(states, false)) > 0 || changed(c.Topology, c.step.Cluster, states) {
-		return "others were issued"
+		return "new certificates were issued"
 	}
 	return ""
 }
@@ -74,9 +74,9 @@ func (c certificatesStep) awaited(states []regions.ClusterState) []string {
 func (c certificatesStep) awaitedFile(s regions.ClusterState, file string) string {
 	name := regions.IssuedName(c.Topology.Metadata.Name, file)
 	if why := s.Certificates.Brought.Issuing[file]; why != "" {
-		return fmt.Sprintf("the certificate %s of %s (Certificate/%s: %s)", file, s.Cluster, name, regions.InLine(why))
+		return fmt.Sprintf("certificate %s to be issued in %s (Certificate/%s: %s)", file, s.Cluster, name, regions.InLine(why))
 	}
-	return fmt.Sprintf("the certificate %s of %s (see Certificate/%s)", file, s.Cluster, name)
+	return fmt.Sprintf("certificate %s to be issued in %s (see Certificate/%s)", file, s.Cluster, name)
 }
 
 // reissued lists the certificates that exist, but that do not match what cert-manager is asked for now.
@@ -117,7 +117,7 @@ func (c certificatesStep) proveOfOthers(ctx context.Context) (v view, err error)
 		},
 	})
 	if err == nil && len(unfit) > 0 {
-		err = errors.New("the certificates of " + c.step.Cluster + " will not do: " + strings.Join(unfit, "; "))
+		err = errors.New("the certificates in " + c.step.Cluster + " are not usable: " + strings.Join(unfit, "; "))
 	}
 	// the plan could not know this
 	if ending := planner.AuthorityEndsFirst(c.Topology, c.step.Cluster, states); err == nil && waited && ending != "" {
@@ -163,10 +163,10 @@ func (c certificatesStep) reread(ctx context.Context) error {
 				}
 				switch {
 				case err != nil:
-					missing = append(missing, fmt.Sprintf("%s to read whom it trusts (%v)", id, err))
+					missing = append(missing, fmt.Sprintf("pod %s to reload its CA bundle (%v)", id, err))
 				case !arrived:
-					missing = append(missing, id.String()+" to have the file that says whom it trusts; the kubelet brings it into the "+
-						"pod within a minute or two")
+					missing = append(missing, "pod "+id.String()+" to receive the new CA bundle (the kubelet updates mounted Secrets "+
+						"within a minute or two)")
 				default:
 					done[id] = state.Certificates.Trusted
 				}

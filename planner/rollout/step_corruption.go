@@ -33,9 +33,9 @@ func (s disarmCorruptionStep) perform(ctx context.Context) error {
 			return err
 		}
 		if ids, unidentified := how.CorruptMembers(stdout); unidentified || len(members.Among(ids)) > 0 {
-			return fmt.Errorf("alarm %s was raised for another member at the same moment, and was disarmed too (%s). That member may "+
-				"be serving corrupt data: compare the hashes now, with `quorate client -- %s`",
-				how.Advice.Alarm, lastLine(stdout), how.Advice.Compare)
+			return fmt.Errorf("alarm %s was raised for another member at the same moment and was also disarmed (%s); that member may be "+
+				"serving corrupt data: compare the members' hashes now with `quorate client -- %s`", how.Advice.Alarm, lastLine(stdout),
+				how.Advice.Compare)
 		}
 		return notYet("alarm " + how.Advice.Alarm + " to be cleared")
 	})
@@ -47,7 +47,7 @@ func (s disarmCorruptionStep) verify(ctx context.Context) error {
 		for _, state := range seen.all() {
 			for _, id := range s.excused.counted(state) {
 				if pod := planner.FindPod(state, id); pod != nil && pod.Running() && !pod.Ready && !pod.KeepsEnding() {
-					return notYet(id.String() + " to become ready after the alarm was cleared")
+					return notYet("pod " + id.String() + " to become ready after the alarm was cleared")
 				}
 			}
 		}

@@ -32,7 +32,7 @@ func (c credentialsStep) satisfied(ctx context.Context) (bool, string) {
 	if due := c.due(v); len(due.Peers)+len(due.Extra) > 0 {
 		return false, ""
 	}
-	return true, "the name server of " + c.step.Cluster + " has what it needs"
+	return true, "the credentials of the DNS server in " + c.step.Cluster + " are up to date"
 }
 
 // due returns which credentials the step still has to issue.
@@ -51,7 +51,7 @@ func (c credentialsStep) due(v view) planner.DueCredentials {
 // unlooked says so if quorate may not read the credentials that the cluster has.
 func (c credentialsStep) unlooked(v view) []string {
 	if slices.Contains(v.states[c.step.Cluster].NotLooked, regions.NotLookedCredentials) {
-		return []string{"the right to read " + c.secret() + " in " + c.step.Cluster}
+		return []string{"permission to read " + c.secret() + " in " + c.step.Cluster}
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (c credentialsStep) perform(ctx context.Context) error {
 		return err
 	}
 	if err := c.Credentials.Issue(ctx, c.step.Cluster, due.Peers); err != nil {
-		return fmt.Errorf("%w (what was issued is kept; the next apply issues the rest)", err)
+		return fmt.Errorf("%w (the credentials issued so far are kept; the next apply issues the rest)", err)
 	}
 	return c.wrote(c.secret(), "")
 }
@@ -92,8 +92,8 @@ func (c credentialsStep) verify(ctx context.Context) error {
 			v := c.observeAll(ctx, c.concerned())
 			missing := append(v.silent(c.concerned()), c.unlooked(v)...)
 			if due := c.due(v); len(missing) == 0 && len(due.Peers)+len(due.Extra) > 0 {
-				missing = append(missing, fmt.Sprintf("%s to have what the name server of %s needs for %s (%s)",
-					c.secret(), c.step.Cluster, strings.Join(append(due.Peers, due.Extra...), ", "), due.Why))
+				missing = append(missing, fmt.Sprintf("%s in %s to hold the DNS server's current credentials for %s (%s)", c.secret(),
+					c.step.Cluster, strings.Join(append(due.Peers, due.Extra...), ", "), due.Why))
 			}
 			return missing, nil
 		},
@@ -115,7 +115,7 @@ func (a nameServerStep) satisfied(ctx context.Context) (bool, string) {
 	if len(a.missing(ctx)) > 0 {
 		return false, ""
 	}
-	return true, "the name server of " + a.step.Cluster + " is complete and answers"
+	return true, "the DNS server in " + a.step.Cluster + " is ready and responding"
 }
 
 func (a nameServerStep) perform(context.Context) error { return nil }
@@ -135,10 +135,10 @@ func (a nameServerStep) missing(ctx context.Context) []string {
 		return silent
 	}
 	if missing := v.states[a.step.Cluster].Authority.Missing(); missing != "" {
-		return []string{fmt.Sprintf("the name server of %s (%s)", a.step.Cluster, missing)}
+		return []string{fmt.Sprintf("the DNS server in %s to become ready (%s)", a.step.Cluster, missing)}
 	}
 	if err := a.Authority.Answers(ctx, a.step.Cluster); err != nil {
-		return []string{fmt.Sprintf("the name server of %s to answer for the zone (%v)", a.step.Cluster, err)}
+		return []string{fmt.Sprintf("the DNS server in %s to serve the DNS zone (%v)", a.step.Cluster, err)}
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (i initStep) clear(ctx context.Context) (view, error) {
 		},
 	})
 	if err != nil {
-		return view{}, fmt.Errorf("not initialised: %w", err)
+		return view{}, fmt.Errorf("the database was not initialised: %w", err)
 	}
 	return seen, nil
 }
@@ -76,11 +76,12 @@ func (i initStep) notRunning(ctx context.Context, v view) []string {
 func (i initStep) refuse(state regions.ClusterState) error {
 	record := state.Record.Database
 	if record.ClusterID != "" {
-		return fmt.Errorf("%s already records database %s; a second one must not be initialised", state.Cluster, record.ClusterID)
+		return fmt.Errorf("refusing to initialise a second database: the state ConfigMap in %s already records database cluster ID %s",
+			state.Cluster, record.ClusterID)
 	}
 	if record.IntentReplica != "" && record.IntentReplica != i.target().String() {
-		return fmt.Errorf("an earlier run began to initialise the database in %s, but this run would do it in %s", record.IntentReplica,
-			i.target())
+		return fmt.Errorf("an earlier run started to initialise the database in pod %s, but this run would initialise it in pod %s",
+			record.IntentReplica, i.target())
 	}
 	return nil
 }
@@ -90,10 +91,10 @@ func (i initStep) initialise(ctx context.Context) error {
 	result, err := i.database().exec(ctx, i.target(), hook.Command(i.database().dialled(i.target()), i.Profile.SeedPort),
 		hook.TimeoutDuration())
 	if err != nil {
-		return fmt.Errorf("initialise in %s: %w", i.target(), err)
+		return fmt.Errorf("initialise the database in pod %s: %w", i.target(), err)
 	}
 	if !result.Output().Succeeded(*hook) {
-		return fmt.Errorf("initialise in %s: %s: exit %d: %s", i.target(),
+		return fmt.Errorf("initialise the database in pod %s: %s: exit code %d: %s", i.target(),
 			strings.Join(hook.Command(i.database().dialled(i.target()), i.Profile.SeedPort), " "), result.ExitCode,
 			firstLine(result.Stderr+result.Stdout))
 	}

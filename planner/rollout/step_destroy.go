@@ -37,7 +37,7 @@ func (s stopStep) perform(ctx context.Context) error {
 }
 
 // No data is deleted before every cluster's StatefulSets and other objects are.
-const nextIfDestroyDenied = nextIfDeleteDenied + "; or bring the database back with `quorate apply`"
+const nextIfDestroyDenied = nextIfDeleteDenied + "; or redeploy the database with `quorate apply`"
 
 // endLoose deletes the pods that nothing else would end: somebody deleted their StatefulSet without them.
 func (s stopStep) endLoose(ctx context.Context, seen view) error {
@@ -80,11 +80,11 @@ func (s stopStep) verify(ctx context.Context) error {
 			missing := v.silent([]string{s.step.Cluster})
 			for _, pod := range v.states[s.step.Cluster].Pods {
 				if slices.Contains(s.step.Payload.Targets, pod.ID) {
-					missing = append(missing, pod.ID.String()+" to end")
+					missing = append(missing, "pod "+pod.ID.String()+" to terminate")
 				}
 			}
 			for _, name := range v.states[s.step.Cluster].Ending {
-				missing = append(missing, fmt.Sprintf("StatefulSet %s of %s to go, which a finalizer keeps", name, s.step.Cluster))
+				missing = append(missing, fmt.Sprintf("StatefulSet %s/%s to be deleted (blocked by a finalizer)", s.step.Cluster, name))
 			}
 			return missing, nil
 		},
@@ -165,7 +165,8 @@ func (e eraseStep) eraseIssued(ctx context.Context, ref regions.ObjectRef) error
 	}
 	if why != "" {
 		e.emit(Event{
-			Type: EventNote, Cluster: e.step.Cluster, Message: fmt.Sprintf("%s stays, with a key of the replicas in it: %s", ref, why),
+			Type: EventNote, Cluster: e.step.Cluster, Message: fmt.Sprintf("%s was not deleted and still contains a private key of the "+
+				"replicas: %s", ref, why),
 		})
 		return nil
 	}

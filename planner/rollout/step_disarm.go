@@ -31,7 +31,7 @@ func disarmAction(b stepBase) action {
 
 func (s disarmStep) satisfied(ctx context.Context) (bool, string) {
 	members, missing := s.members(ctx, s.observeAll(ctx, s.clusters()))
-	return len(missing) == 0 && !slices.ContainsFunc(members, answers.Alarmed), "it is not raised"
+	return len(missing) == 0 && !slices.ContainsFunc(members, answers.Alarmed), "the alarm is not active"
 }
 
 // members asks one replica of every cluster how large the data of the members is, and says of which ones that is not known.
@@ -51,7 +51,7 @@ func (s disarmStep) members(ctx context.Context, v view) (members []answers.Spac
 	members, missing = planner.WithConfiguredQuotas(s.Topology, s.Profile, answers.AgreedSpace(said), states...), v.silent(s.clusters())
 	for _, host := range s.gate().hosts(v) {
 		if !slices.ContainsFunc(members, func(m answers.Space) bool { return m.Host == host }) {
-			missing = append(missing, host+" to say how large its data is")
+			missing = append(missing, "member "+host+" to report its database size")
 		}
 	}
 	return members, missing
@@ -68,7 +68,7 @@ func (s disarmStep) perform(ctx context.Context) error {
 				return missing, nil
 			}
 			if at := slices.IndexFunc(members, func(m answers.Space) bool { return !m.HasRoom(m.Quota) }); at >= 0 {
-				return nil, fmt.Errorf("%s, so the database still takes no writes: %s", planner.CrampedText(members[at]),
+				return nil, fmt.Errorf("%s, so the database still rejects writes: %s", planner.CrampedText(members[at]),
 					planner.FullText(s.how))
 			}
 			if missing, _ = s.gate().ask(ctx, v); len(missing) > 0 {
@@ -93,8 +93,8 @@ func (s disarmStep) disarm(ctx context.Context, v view) error {
 	}
 	for line := range strings.Lines(strings.TrimSpace(stdout)) {
 		if meant, _ := regexp.MatchString(s.how.Alarm, line); !meant {
-			return fmt.Errorf("another alarm was raised at the same moment, and the database has disarmed it too: %s; find its cause "+
-				"before anything else", regions.InLine(strings.TrimSpace(line)))
+			return fmt.Errorf("another alarm was raised at the same moment and was also disarmed: %s; investigate that alarm before you "+
+				"do anything else", regions.InLine(strings.TrimSpace(line)))
 		}
 	}
 	return nil

@@ -46,9 +46,9 @@ func (s discardStep) perform(ctx context.Context) error {
 }
 
 const (
-	nextIfDeleteDenied = "allow the denied request (RBAC or an admission policy), then run the same command again"
+	nextIfDeleteDenied = "allow the denied request (RBAC or an admission policy), then re-run the command"
 	nextForStuckVolume = "check the finalizers and events of the PVC or PV (kubectl describe) and fix its controller, or delete the " +
-		"object manually; then run the same command again"
+		"object manually; then re-run the command"
 )
 
 // finish deletes the recorded disks, waits until their PVCs and PVs are gone, and removes them from the record.
@@ -89,17 +89,17 @@ func (s discardStep) finish(ctx context.Context) error {
 func (s discardStep) discard(ctx context.Context, seen view, disk regions.GivenUp, retained map[regions.GivenUp]bool) ([]string, error) {
 	cluster, claim := disk.Replica.Cluster, regions.InLine(disk.Claim)
 	if id, mounted := regions.Mounts(seen.states[cluster], disk.Claim); mounted {
-		return nil, fmt.Errorf("claim %s in %s is not deleted: since the plan was made it has become the disk of %s", claim, cluster, id)
+		return nil, fmt.Errorf("not deleting PVC %s in %s: replica %s started using it after the plan was created", claim, cluster, id)
 	}
 	remains, err := s.Disposal.Discard(ctx, cluster, disk)
 	retained[disk] = remains.Retained
 	switch {
 	case err != nil:
-		return retryChanged(fmt.Errorf("delete disk %s in %s: %w", claim, cluster, err), cluster)
+		return retryChanged(fmt.Errorf("delete retained PVC %s in %s: %w", claim, cluster, err), cluster)
 	case remains.Awaited != "":
 		return []string{remains.Awaited + " in " + cluster}, nil
 	case remains.Stays != "":
-		text := fmt.Sprintf("claim %s in %s is gone, but %s", claim, cluster, remains.Stays)
+		text := fmt.Sprintf("PVC %s in %s was deleted, but %s", claim, cluster, remains.Stays)
 		s.emit(Event{Type: EventNote, Cluster: cluster, Message: text})
 	}
 	return nil, s.wrote("PersistentVolumeClaim/"+claim, "")
@@ -126,7 +126,7 @@ func (s discardStep) onRecord(ctx context.Context, change func(*regions.Record, 
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record in %s which disks are being deleted: %w", cluster, err)
+			return fmt.Errorf("record in %s which retained PVCs are being deleted: %w", cluster, err)
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ func (e evacuationStep) perform(ctx context.Context) error {
 	if e.step.Payload.Duration != "" {
 		lasts, err := time.ParseDuration(e.step.Payload.Duration)
 		if err != nil {
-			return fmt.Errorf("an evacuation for %q: %w", e.step.Payload.Duration, err)
+			return fmt.Errorf("invalid evacuation duration %q: %w", e.step.Payload.Duration, err)
 		}
 		word.Until = word.At.Add(lasts)
 	}
@@ -40,7 +40,7 @@ func (e evacuationStep) perform(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record it in %s: %w", cluster, err)
+			return fmt.Errorf("update the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -113,7 +113,7 @@ func (l leaveStep) end(ctx context.Context, seen view) error {
 	if missing := seen.silent(l.clusters()); len(missing) > 0 {
 		return notYet(missing[0])
 	}
-	l.emit(l.stepEvent(EventFault, l.step, "from now on: "+l.step.Summary)) // measurements count from here
+	l.emit(l.stepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements count from here
 	for _, cluster := range planner.ClustersWith(l.step.Payload.Targets) {
 		there := stepBase{execution: l.execution, step: l.step}
 		there.step.Cluster = cluster
@@ -139,7 +139,7 @@ func (l leaveStep) verify(ctx context.Context) error {
 			missing := v.silent(clusters)
 			for _, id := range l.step.Payload.Targets {
 				if planner.FindPod(v.states[id.Cluster], id) != nil {
-					missing = append(missing, id.String()+" to end")
+					missing = append(missing, "pod "+id.String()+" to terminate")
 				}
 			}
 			if len(missing) > 0 {
@@ -172,7 +172,7 @@ func (a awayStep) perform(context.Context) error { return nil }
 func (a awayStep) verify(ctx context.Context) error {
 	lasts, err := time.ParseDuration(a.step.Payload.Duration)
 	if err != nil {
-		return fmt.Errorf("away for %q: %w", a.step.Payload.Duration, err)
+		return fmt.Errorf("invalid evacuation duration %q: %w", a.step.Payload.Duration, err)
 	}
 	began, fell := a.Now(), time.Time{}
 	left := func() time.Duration { return max(0, lasts-a.Now().Sub(began)) }
@@ -191,7 +191,7 @@ func (a awayStep) verify(ctx context.Context) error {
 			if left() == 0 {
 				return nil, nil
 			}
-			return []string{fmt.Sprintf("the region to have been away for %s", lasts)}, nil
+			return []string{fmt.Sprintf("the evacuation duration of %s to elapse", lasts)}, nil
 		},
 	})
 }
@@ -201,9 +201,9 @@ func (l leaveStep) stillNamed(ctx context.Context) []string {
 	for _, id := range l.step.Payload.Targets {
 		switch answer, err := l.Authority.Lookup(ctx, dns.ReplicaName(l.Topology, id)); {
 		case err != nil:
-			out = append(out, fmt.Sprintf("the name of %s to be withdrawn: %v", id, err))
+			out = append(out, fmt.Sprintf("the DNS record of %s to be removed: %v", id, err))
 		case len(answer) > 0:
-			out = append(out, "the name of "+id.String()+" to be withdrawn")
+			out = append(out, "the DNS record of "+id.String()+" to be removed")
 		}
 	}
 	return out

@@ -19,7 +19,7 @@ type versionStep struct{ stepBase }
 func (s versionStep) read(ctx context.Context, v view, hook kustomize.Hook) (version, missing string) {
 	stdout, err := s.database().ask(ctx, v, hook)
 	if err != nil {
-		return "", fmt.Sprintf("the database to tell the version of its data (%v)", err)
+		return "", fmt.Sprintf("the database to report its cluster version (%v)", err)
 	}
 	version, err = hook.Extract(stdout)
 	if err != nil {
@@ -51,13 +51,13 @@ type keepVersionStep struct{ versionStep }
 func (h keepVersionStep) satisfied(ctx context.Context) (bool, string) {
 	v := h.observeAll(ctx, h.clusters())
 	if h.recorded(v) == nil && h.byHand(ctx, v) {
-		return true, "the database keeps the version of its data until somebody finalizes the upgrade"
+		return true, "automatic upgrade finalization is already disabled in the database"
 	}
 	kept, _ := h.read(ctx, v, h.Profile.Upgrade.Finalization.Held)
 	if kept == "" || h.recorded(v) != nil && !h.recordedEverywhere(v) {
 		return false, ""
 	}
-	return true, "the data is kept at version " + kept
+	return true, "the cluster version is already pinned at " + kept
 }
 
 func (h keepVersionStep) recordedEverywhere(v view) bool {
@@ -79,7 +79,7 @@ func (h keepVersionStep) perform(ctx context.Context) error {
 			missing := ""
 			v = h.observeAll(ctx, h.clusters())
 			if version, missing = h.read(ctx, v, how.Version); missing == "" && version == "" {
-				missing = "an earlier upgrade of the data to be finalized (it waits for " + how.Blocked + ")"
+				missing = "an earlier upgrade to be finalized (possible blockers: " + how.Blocked + ")"
 			}
 			if missing != "" {
 				return []string{missing}, nil

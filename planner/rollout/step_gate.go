@@ -16,7 +16,7 @@ func (p probeStep) perform(context.Context) error { return nil }
 func (p probeStep) verify(ctx context.Context) error {
 	interval, err := time.ParseDuration(p.step.Payload.Duration)
 	if err != nil {
-		return fmt.Errorf("gate interval %q: %w", p.step.Payload.Duration, err)
+		return fmt.Errorf("invalid health check interval %q: %w", p.step.Payload.Duration, err)
 	}
 	return p.gate().awaitHealthyFor(ctx, interval)
 }

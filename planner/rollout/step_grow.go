@@ -36,7 +36,7 @@ func (g growStep) until(ctx context.Context, do func(context.Context, view, regi
 		g.noteOfflineOnly(seen.states[g.step.Cluster])
 		v, found := g.volume(seen.states[g.step.Cluster])
 		if !found {
-			return outdated(fmt.Sprintf("volume claim %s of %s is gone, or being deleted", g.step.Payload.Claim, g.step.Cluster))
+			return outdated(fmt.Sprintf("PVC %s in %s no longer exists or is being deleted", g.step.Payload.Claim, g.step.Cluster))
 		}
 		return do(ctx, seen, v)
 	})
@@ -149,13 +149,13 @@ func (g growStep) judge(v regions.Volume, mounted, lasts bool) error {
 				"size in the topology and run `quorate apply` (expanded volumes keep their size)",
 		}
 	case stage == regions.ResizeFailed:
-		return notYet(fmt.Sprintf("the driver of %s to try again; it has answered: %s", v, answer))
+		return notYet(fmt.Sprintf("the CSI driver to retry expanding PVC %s (last error: %s)", v, answer))
 	case stage == "", stage == regions.ResizeInUse && !mounted:
-		return notYet(fmt.Sprintf("the driver to enlarge %s", v))
+		return notYet(fmt.Sprintf("the CSI driver to expand PVC %s", v))
 	case !mounted, g.step.Payload.Remounts:
 		return nil
 	case stage == regions.ResizeInUse, lasts:
 		return advised{errors.New(planner.NotWhileMounted(v)), planner.RestartToGrowHint}
 	}
-	return notYet(fmt.Sprintf("the kubelet to enlarge the file system of %s", v))
+	return notYet(fmt.Sprintf("the kubelet to expand the file system of PVC %s", v))
 }

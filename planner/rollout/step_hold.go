@@ -44,7 +44,7 @@ func (h holdStep) freed(ctx context.Context) (*regions.ReplicaID, error) {
 			return nil
 		}
 		if set.ObservedGeneration < set.Generation {
-			return notYet("the StatefulSet controller to process the newest " + set.Name)
+			return notYet("the StatefulSet controller to observe the latest generation of " + set.Name)
 		}
 		lowered := *set
 		lowered.Partition = *h.step.Payload.Partition
@@ -84,8 +84,8 @@ func (h holdStep) first(ctx context.Context) error {
 	}
 	return h.pools().onFresh(ctx, h.step.Payload.Pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
 		if servesOutdated(seen.states[h.step.Cluster], set) && h.database().serves(ctx) {
-			return outdated(fmt.Sprintf("%s of %s has become ready since the plan was made, and would be replaced", set.Name,
-				h.step.Cluster))
+			return outdated(fmt.Sprintf("a pod of StatefulSet %s/%s has become ready since the plan was created, and this step would "+
+				"restart it", h.step.Cluster, set.Name))
 		}
 		return h.pools().setRollout(ctx, seen, set, set.Replicas, 0)
 	})
@@ -106,9 +106,10 @@ func servesOutdated(state regions.ClusterState, set *regions.StatefulSetState) b
 func unsettled(set *regions.StatefulSetState) string {
 	switch {
 	case set.ObservedGeneration < set.Generation:
-		return "the StatefulSet controller to process the newest " + set.Name
+		return "the StatefulSet controller to observe the latest generation of " + set.Name
 	case set.CurrentRevision != set.UpdateRevision:
-		return fmt.Sprintf("%s to count %s as its current revision (now %s)", set.Name, set.UpdateRevision, set.CurrentRevision)
+		return fmt.Sprintf("StatefulSet %s to report %s as its current revision (currently %s)", set.Name, set.UpdateRevision,
+			set.CurrentRevision)
 	}
 	return ""
 }

@@ -43,7 +43,7 @@ func (d database) anywhere(ctx context.Context, v view, hook kustomize.Hook, abo
 func (d database) ask(ctx context.Context, v view, hook kustomize.Hook) (string, error) {
 	result, err := d.anywhere(ctx, v, hook, "")
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("exit %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
+		err = fmt.Errorf("exit code %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
 	}
 	return result.Stdout, err
 }
@@ -55,7 +55,7 @@ func (d database) change(ctx context.Context, v view, hook kustomize.Hook, about
 		return fmt.Errorf("%s: %w", d.step.Summary, err)
 	}
 	if !result.Output().Succeeded(hook) {
-		return fmt.Errorf("%s: the database refused it: exit %d: %s", d.step.Summary, result.ExitCode,
+		return fmt.Errorf("%s: the database rejected the command: exit code %d: %s", d.step.Summary, result.ExitCode,
 			firstLine(result.Stderr+result.Stdout))
 	}
 	return d.wrote("database", "")
@@ -69,7 +69,7 @@ func (d database) recordUpgrade(ctx context.Context, upgrade *regions.UpgradeRec
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record the upgrade in %s: %w", cluster, err)
+			return fmt.Errorf("record the upgrade in the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func (j joinStep) perform(ctx context.Context) error {
 func (j joinStep) begin(ctx context.Context, seen view) error {
 	id := j.target()
 	if planner.StartsStatic(j.Profile, seen.states[id.Cluster], id) {
-		return outdated(id.String() + " would start with a fixed list of members: the update of its StatefulSet has to come first")
+		return outdated(id.String() + " would start with a static member list: its StatefulSet must be updated first")
 	}
 	if err := j.intend(j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
 		return err
@@ -69,15 +69,15 @@ func (j joinStep) admit(ctx context.Context, seen view, members regions.Database
 		if err := j.roster().change(ctx, seen, *j.Profile.Members.PreAdd, &id, nil); err != nil {
 			return err
 		}
-		return notYet("the database to list " + id.String())
+		return notYet(id.String() + " to appear in the database's member list")
 	}
 	switch m := own[0]; {
 	case j.step.Payload.Replaces && len(given(members, state.Record.MoveOf(id))) > 0:
-		return outdated("the former member of " + id.String() + " is still in the database")
+		return outdated("the previous member of replica " + id.String() + " has not been removed from the database yet")
 	case m.Learner && !m.Started:
 		return j.putList(ctx, seen, regions.JoiningList(id, members))
 	case !m.Started || len(regions.DisksOf(state, id, j.Now())) == 0:
-		return needsReplace{fmt.Errorf("%s is member %s already, and has no disk with its data", id, m.ID), id}
+		return needsReplace{fmt.Errorf("%s is already database member %s, but has no volume with that member's data", id, m.ID), id}
 	}
 	return nil
 }
@@ -86,8 +86,8 @@ func (j joinStep) admit(ctx context.Context, seen view, members regions.Database
 func (j joinStep) start(ctx context.Context, seen view, set *regions.StatefulSetState) error {
 	state, want := seen.states[j.step.Cluster], *j.step.Payload.Replicas
 	if set.Replicas < want-1 {
-		return outdated(fmt.Sprintf("%s/%s has only %d replicas now, so this step would add several at once", j.step.Cluster, set.Name,
-			set.Replicas))
+		return outdated(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
+			j.step.Cluster, set.Name, set.Replicas))
 	}
 	if set.Replicas < want {
 		return j.pools().setRollout(ctx, j.observeAll(ctx, j.clusters()), set, want, max(set.Partition, want))
@@ -113,7 +113,7 @@ func (j joinStep) started(ctx context.Context) error {
 		own := members.Of(id)
 		switch {
 		case len(own) == 0:
-			return outdated("somebody took " + id.String() + " out of the database")
+			return outdated("another client removed member " + id.String() + " from the database")
 		case own[0].Started:
 			return nil
 		}
@@ -123,7 +123,7 @@ func (j joinStep) started(ctx context.Context) error {
 		if err := j.presentable(ctx, seen, false); err != nil {
 			return err
 		}
-		return notYet(id.String() + " to get the data of the database")
+		return notYet("the new member " + id.String() + " to receive the database's data")
 	})
 }
 
@@ -133,7 +133,7 @@ func (j joinStep) promote(ctx context.Context, seen view, members regions.Databa
 	own := members.Of(id)
 	switch {
 	case len(own) == 0:
-		return outdated("somebody took " + id.String() + " out of the database")
+		return outdated("another client removed member " + id.String() + " from the database")
 	case !own[0].Learner:
 		return nil
 	case planner.Blocker(seen.states[id.Cluster], id, planner.ConditionRunning) != "":
@@ -145,7 +145,7 @@ func (j joinStep) promote(ctx context.Context, seen view, members regions.Databa
 	if _, err := j.roster().runIn(ctx, j.promoters(ctx, seen, members), *j.Profile.Members.PostAdd, &id, own.IDs()[:1]); err != nil {
 		return err
 	}
-	return notYet("the database to count the vote of " + id.String())
+	return notYet(id.String() + " to be promoted to a voting member")
 }
 
 // promoters returns the replicas in which to run the promotion: the leader, if it can be found and queried. A follower forwards the

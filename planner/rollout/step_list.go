@@ -20,7 +20,8 @@ func (l listStep) wanted() regions.MemberList {
 }
 
 func (l listStep) satisfied(ctx context.Context) (bool, string) {
-	return l.observeAll(ctx, []string{l.step.Cluster}).states[l.step.Cluster].MemberList.Says(l.wanted()), "the list says so already"
+	return l.observeAll(ctx, []string{l.step.Cluster}).states[l.step.Cluster].MemberList.Says(l.wanted()),
+		"the member list is already up to date"
 }
 
 func (l listStep) perform(ctx context.Context) error {
@@ -41,7 +42,7 @@ func (l listStep) perform(ctx context.Context) error {
 func (l listStep) unfounded(_ context.Context, seen view) error {
 	for _, state := range seen.all() {
 		if state.MemberList.Says(regions.ClosedList()) || regions.HoldsData(l.Topology, seen.all()) && !state.MemberList.Founds() {
-			return outdated(state.Cluster + " has a database that was founded after the plan was made")
+			return outdated("a database was bootstrapped in " + state.Cluster + " after the plan was created")
 		}
 	}
 	return nil
@@ -55,7 +56,7 @@ func reported(_ context.Context, _ view, members regions.DatabaseMembers) error 
 			missing = append(missing, "member "+m.ID+" to start")
 			continue
 		}
-		missing = append(missing, fmt.Sprintf("%s to start (if it never does: `quorate replace %s`)", m.Replica, m.Replica))
+		missing = append(missing, fmt.Sprintf("member %s to start (if it never does, run `quorate replace %s`)", m.Replica, m.Replica))
 	}
 	if len(missing) > 0 {
 		return notYet(waitText(missing))
@@ -77,7 +78,7 @@ func (b stepBase) writeList(ctx context.Context, list regions.MemberList) error 
 				return retryChanged(err, b.step.Cluster)
 			}
 			if !b.observeAll(ctx, clusters).states[b.step.Cluster].MemberList.Says(list) {
-				return []string{b.step.Cluster + " to show the list of members that was written"}, nil
+				return []string{"the updated member list ConfigMap to become visible in " + b.step.Cluster}, nil
 			}
 			return nil, nil
 		},

@@ -52,7 +52,8 @@ func (m missing) begins(set *regions.StatefulSetState, want int) {
 func (m missing) withoutQuorum(ctx context.Context) bool {
 	doubt := m.quorum().mayServe(ctx)
 	if doubt != "" {
-		m.emit(m.stepEvent(EventNote, m.step, "the database may serve again, so the replicas are started one at a time: "+doubt))
+		m.emit(m.stepEvent(EventNote, m.step, "starting the replicas one at a time, because the database may have regained its "+
+			"quorum: "+doubt))
 	}
 	return doubt == ""
 }

@@ -29,8 +29,8 @@ func (p placementStep) perform(ctx context.Context) error {
 		})
 		switch {
 		case err != nil && ctx.Err() == nil && !p.stopping(ctx):
-			return fmt.Errorf("%w; no region may fail yet. Look for full disks, and for rules of the database that keep data where it is; "+
-				"the same command goes on", err)
+			return fmt.Errorf("%w; the database does not tolerate the loss of a region yet: check for full disks and for placement "+
+				"constraints in the database that keep data from moving, then re-run the command to continue", err)
 		case err != nil:
 			return err
 		}
@@ -60,10 +60,10 @@ func (s *spreading) look(ctx context.Context, _ view) ([]string, error) {
 		now, err = answers.ReadPlacing(hook, stdout)
 	}
 	if err != nil {
-		s.missing = []string{fmt.Sprintf("the database to tell where its voters are (%v)", err)}
+		s.missing = []string{fmt.Sprintf("the database to report the placement of its voting replicas (%v)", err)}
 		return s.missing, nil
 	}
-	s.missing = []string{"the database to spread " + now.String()}
+	s.missing = []string{"the database to rebalance " + now.String()}
 	if now.Left < s.least {
 		s.least = now.Left
 		return nil, nil

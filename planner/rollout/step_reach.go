@@ -61,8 +61,9 @@ func (r reachStep) perform(ctx context.Context) error {
 		},
 	})
 	if err != nil && ctx.Err() == nil && !r.stopping(ctx) {
-		return fmt.Errorf("%w; no replica has a new name by this run. The pods that run now must be able to look the zone up through "+
-			"their cluster's DNS (`quorate dns stub`), and certificates must hold for the new names (`quorate certs check`)", err)
+		return fmt.Errorf("%w; this run has not switched any replica to its new DNS name: check that the running pods can resolve the "+
+			"DNS zone through their cluster DNS (`quorate dns stub`), and that the certificates are valid for the new names (`quorate "+
+			"certs check`)", err)
 	}
 	return err
 }
@@ -84,7 +85,7 @@ func (r reachStep) unanswered(ctx context.Context, seen view) []string {
 func (r reachStep) answers(ctx context.Context, seen view, c call) string {
 	own, err := r.who(ctx, c.to, planner.HostNow(r.Topology, seen.states[c.to.Cluster], c.to))
 	if err != nil && !errors.Is(err, errShadowed) {
-		return fmt.Sprintf("%s to say who it is (%v)", c.to, err)
+		return fmt.Sprintf("%s to report its member ID (%v)", c.to, err)
 	}
 	switch got, err := r.who(ctx, c.from, c.name); {
 	case errors.Is(err, errShadowed):
@@ -92,13 +93,13 @@ func (r reachStep) answers(ctx context.Context, seen view, c call) string {
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
 	case got != own && own != "":
-		return fmt.Sprintf("%s to find %s at %s, where another one answers", c.from, c.to, c.name)
+		return fmt.Sprintf("%s to reach %s at %s (a different member responds at that name)", c.from, c.to, c.name)
 	}
 	return ""
 }
 
 // errShadowed: a variable of the container keeps the client from being told whom to ask.
-var errShadowed = errors.New("the container says whom its client asks")
+var errShadowed = errors.New("an environment variable of the container overrides the client's endpoint")
 
 // anybodyAnswers is the proof that is left then: the name servers give the replica's address, and from inside a member answers at the name.
 func (r reachStep) anybodyAnswers(ctx context.Context, c call) string {
@@ -108,7 +109,7 @@ func (r reachStep) anybodyAnswers(ctx context.Context, c call) string {
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
 	case !hook.Done(result.Stderr + result.Stdout):
-		return fmt.Sprintf("%s to reach %s (exit %d: %s)", c.from, c.name, result.ExitCode, cmp.Or(refusal(result), "no answer"))
+		return fmt.Sprintf("%s to reach %s (exit code %d: %s)", c.from, c.name, result.ExitCode, cmp.Or(refusal(result), "no output"))
 	}
 	return ""
 }
@@ -125,7 +126,7 @@ func (r reachStep) who(ctx context.Context, from regions.ReplicaID, name string)
 	}
 	who, err := hook.Extract(result.Stdout)
 	if err != nil {
-		return "", fmt.Errorf("exit %d: %s", result.ExitCode, cmp.Or(refusal(result), "no answer"))
+		return "", fmt.Errorf("exit code %d: %s", result.ExitCode, cmp.Or(refusal(result), "no output"))
 	}
 	return who, nil
 }

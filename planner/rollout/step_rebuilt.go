@@ -30,8 +30,8 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 		return fmt.Errorf("identify the clusters: %w", err)
 	}
 	if now := seen.states[r.Cluster].UID; now != r.UID {
-		return fmt.Errorf("%s has UID %s by now, and the plan shows %s: run `quorate plan` and look which cluster that is", r.Cluster,
-			now, r.UID)
+		return fmt.Errorf("cluster %s now has UID %s, but the plan shows %s: run `quorate plan` and check which cluster the context "+
+			"points to", r.Cluster, now, r.UID)
 	}
 	word := regions.Rebuilt{UID: r.UID, Former: r.Former, By: r.Run, At: moment(r.Now())}
 	word.At = regions.SaidAfter(regions.RebuiltNow(r.Cluster, seen.all()).At, word.At)
@@ -43,7 +43,7 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 			continue // what it says of itself does not count; a new cluster is told with its objects
 		}
 		if err := r.Records.Update(ctx, cluster, func(record *regions.Record) error { return r.say(record, word) }); err != nil {
-			return fmt.Errorf("record it in %s: %w", cluster, err)
+			return fmt.Errorf("record the rebuilt cluster in the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -52,7 +52,8 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 // say writes the word into a record, unless that knows the cluster by yet another UID meanwhile.
 func (r rebuiltStep) say(record *regions.Record, word regions.Rebuilt) error {
 	if pinned := record.Clusters[r.Cluster]; pinned != "" && pinned != word.UID && !word.Replaces(pinned, word.UID) {
-		return fmt.Errorf("%s is on record with UID %s by now: run `quorate plan` and look which cluster that is", r.Cluster, pinned)
+		return fmt.Errorf("cluster %s is now recorded with a different UID (%s): run `quorate plan` and check which cluster the context "+
+			"points to", r.Cluster, pinned)
 	}
 	record.Clusters = maps.Clone(record.Clusters)
 	if record.Clusters == nil {

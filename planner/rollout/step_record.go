@@ -31,13 +31,13 @@ func (r recordStep) satisfied(ctx context.Context) (bool, string) {
 			return false, ""
 		}
 	}
-	return true, "every cluster records database " + id
+	return true, "database cluster ID " + id + " is already recorded in every cluster"
 }
 
 func (r recordStep) perform(ctx context.Context) error {
 	id, seen, err := r.agreed(ctx)
 	if err != nil {
-		return fmt.Errorf("not recorded: %w", err)
+		return fmt.Errorf("the database cluster ID was not recorded: %w", err)
 	}
 	if err := r.intend("record database "+id, seen); err != nil {
 		return err
@@ -60,14 +60,14 @@ func (r recordStep) agreed(ctx context.Context) (id string, seen view, err error
 			}
 			told, missing, err := r.database().agreedID(ctx, seen, recorded)
 			if err == nil && told == "" && len(missing) == 0 {
-				missing = []string{"a replica that is ready, to tell which database it is"}
+				missing = []string{"a ready replica to report the database cluster ID"}
 			}
 			id = told
 			return missing, err
 		},
 	})
 	if err == nil && id == "" {
-		err = errors.New("no replica said which database it is")
+		err = errors.New("no replica reported the database cluster ID")
 	}
 	return id, seen, err
 }

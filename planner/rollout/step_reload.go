@@ -15,10 +15,10 @@ func (r reloadStep) perform(ctx context.Context) error {
 	for _, id := range r.step.Payload.Targets {
 		result, err := r.database().exec(ctx, id, r.Profile.Certificates.Reload, reloadsApart)
 		if err == nil && result.ExitCode != 0 {
-			err = fmt.Errorf("exit %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
+			err = fmt.Errorf("exit code %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
 		}
 		if err != nil {
-			return fmt.Errorf("have %s read its certificates again: %w", id, err)
+			return fmt.Errorf("reload the certificates of %s: %w", id, err)
 		}
 	}
 	return r.wrote("certificates", "")

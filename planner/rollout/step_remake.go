@@ -18,7 +18,7 @@ type remakeStep struct{ stepBase }
 
 func (r remakeStep) satisfied(ctx context.Context) (bool, string) {
 	set := planner.FindSet(r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster], r.step.Payload.Pool)
-	return set != nil && !planner.OtherVolumes(*set, remaking(r).desired()), "it has these volume templates already"
+	return set != nil && !planner.OtherVolumes(*set, remaking(r).desired()), "the StatefulSet's volumeClaimTemplates are already up to date"
 }
 
 func (r remakeStep) perform(ctx context.Context) error {
@@ -51,9 +51,9 @@ func (r remakeStep) mayGo(state regions.ClusterState, set *regions.StatefulSetSt
 		switch {
 		case r.step.Payload.NewDisks || v.Fit() != regions.TooSmall:
 		case !v.Asked():
-			return outdated(fmt.Sprintf("%s has come meanwhile, with only %s", v, v.Claim.Capacity))
+			return outdated(fmt.Sprintf("PVC %s appeared after the plan was created and has only %s", v, v.Claim.Capacity))
 		case planner.Mounted(state, v.Replica):
-			return notYet(fmt.Sprintf("the file system of %s to grow", v))
+			return notYet(fmt.Sprintf("the file system of PVC %s to be expanded", v))
 		}
 	}
 	return nil
@@ -89,14 +89,14 @@ func (r remaking) orphan(ctx context.Context, seen view) (*orphaned, error) {
 		return nil, err
 	}
 	if set.TakesClaims {
-		return nil, fmt.Errorf("the volume claims of StatefulSet %s in %s are set to go with it: set whenDeleted of its "+
-			"persistentVolumeClaimRetentionPolicy to Retain", set.Name, r.step.Cluster)
+		return nil, fmt.Errorf("deleting StatefulSet %s/%s would also delete its PVCs: set its "+
+			"persistentVolumeClaimRetentionPolicy.whenDeleted to Retain", r.step.Cluster, set.Name)
 	}
 	template, waitsFor := planner.RunningTemplate(seen.states[r.step.Cluster], *set)
 	if waitsFor != "" {
 		return nil, notYet(waitsFor)
 	}
-	detail := fmt.Sprintf("delete StatefulSet %s of %s around its %d pods, to make it anew", set.Name, r.step.Cluster, set.Replicas)
+	detail := fmt.Sprintf("delete StatefulSet %s/%s to recreate it (its %d pods keep running)", r.step.Cluster, set.Name, set.Replicas)
 	if err := r.intend(detail, seen); err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (r remaking) create(ctx context.Context, gone orphaned, object map[string]a
 	case stands(state, was) && failed:
 		return nil
 	case planner.FindSet(state, was.Name) != nil:
-		return fmt.Errorf("%s created it first, which can terminate replicas: suspend its reconciliation",
+		return fmt.Errorf("%s recreated the StatefulSet first, which can terminate replicas: suspend that client's reconciliation",
 			cmp.Or(planner.FindSet(state, was.Name).AppliedBy, "another client"))
 	}
 	if err := r.install(ctx, planner.WithTemplate(object, gone.template), was.Replicas); err != nil {
@@ -179,7 +179,7 @@ func (r remaking) create(ctx context.Context, gone orphaned, object map[string]a
 	}
 	return r.pools().onFresh(ctx, was.Name, func(_ context.Context, seen view, set *regions.StatefulSetState) error {
 		if set.ObservedGeneration < set.Generation || len(seen.states[r.step.Cluster].Adrift(set.Name)) > 0 {
-			return notYet(fmt.Sprintf("the StatefulSet controller of %s to take up the pods of %s", r.step.Cluster, set.Name))
+			return notYet(fmt.Sprintf("the StatefulSet controller in %s to adopt the pods of %s", r.step.Cluster, set.Name))
 		}
 		return nil
 	})

@@ -29,7 +29,7 @@ func waitsForDriver(v regions.Volume) bool {
 
 func (r remountStep) satisfied(ctx context.Context) (bool, string) {
 	state, seen := r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster]
-	return seen && len(r.small(state)) == 0, "the file system of " + r.target().String() + " has grown"
+	return seen && len(r.small(state)) == 0, "the file system of " + r.target().String() + " is already expanded"
 }
 
 // perform deletes the pod. If the driver needs the volume detached, the StatefulSet goes first: its controller would make the pod again at
@@ -134,7 +134,7 @@ func (r remountStep) detach(ctx context.Context, before view) error {
 	}
 	err := r.untilFresh(ctx, r.timeout(), func(ctx context.Context, seen view) error {
 		if id, found := wentDown(before, seen); found {
-			return outdated(id.String() + " has gone down meanwhile")
+			return outdated("replica " + id.String() + " went down during this step")
 		}
 		pod := planner.FindPod(seen.states[r.step.Cluster], r.target())
 		if pod == nil {
@@ -159,7 +159,7 @@ func (r remountStep) detach(ctx context.Context, before view) error {
 func (r remountStep) expandDetached(ctx context.Context, before, seen view, overdue bool) error {
 	state := seen.states[r.step.Cluster]
 	if id, found := wentDown(before, seen, r.target()); found {
-		return outdated(id.String() + " has gone down meanwhile, and needs its StatefulSet")
+		return outdated("replica " + id.String() + " went down during this step, and needs its StatefulSet to recover")
 	}
 	if planner.FindPod(state, r.target()) != nil {
 		return notYet("pod " + r.target().String() + " to terminate")
@@ -191,7 +191,7 @@ func wentDown(before, now view, except ...regions.ReplicaID) (regions.ReplicaID,
 func (r remountStep) verify(ctx context.Context) error {
 	grown := func(state regions.ClusterState, _ regions.ReplicaID) string {
 		if small := r.small(state); len(small) > 0 {
-			return fmt.Sprintf("the file system of %s to grow from %s", small[0], small[0].Claim.Capacity)
+			return fmt.Sprintf("the file system of PVC %s to be expanded (currently %s)", small[0], small[0].Claim.Capacity)
 		}
 		return ""
 	}

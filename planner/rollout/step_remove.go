@@ -21,7 +21,7 @@ type removeStep struct {
 
 // who names those that go.
 func (r removeStep) who() string {
-	return cmp.Or(joinReplicas(r.step.Payload.Targets), "the members of "+strings.Join(r.step.Payload.Leavers, ", "))
+	return cmp.Or(joinReplicas(r.step.Payload.Targets), "the members in "+strings.Join(r.step.Payload.Leavers, ", "))
 }
 
 // leaving returns the members that have to go and are still there. A replica that is replaced keeps its new one.
@@ -91,7 +91,7 @@ func (r removeStep) asPlanned(ctx context.Context, seen view) error {
 		return !now.Down[id] || slices.Contains(r.step.Payload.Targets, id)
 	})
 	if planned := r.step.Exposure; len(down) > 0 && planned != nil && now.Exposure().Slack < planned.Slack {
-		return notYet(joinReplicas(down) + " to be back: the next run takes out first what is down")
+		return notYet(joinReplicas(down) + " to become ready again (or re-run the command, which removes unavailable replicas first)")
 	}
 	return r.healthy(ctx, seen)
 }
@@ -129,12 +129,12 @@ func (r removeStep) identified(seen view, members regions.DatabaseMembers, id re
 		return nil
 	}
 	if pod := planner.FindPod(state, id); pod != nil && pod.Up() {
-		return fmt.Errorf("%s serves, but the database lists no member with its name %s: correct spec.advertised, or take it out by hand",
-			id, r.database().host(id))
+		return fmt.Errorf("%s is serving, but the database has no member named %s: correct spec.advertised, or remove the member "+
+			"manually", id, r.database().host(id))
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		return fmt.Errorf("the database lists no member with the name of %s, and dead ones without a name (%s): take those out by hand", id,
-			strings.Join(dead, ", "))
+		return fmt.Errorf("the database has no member named after %s, but has dead members without a name (%s): remove those members "+
+			"manually", id, strings.Join(dead, ", "))
 	}
 	return nil
 }
@@ -222,9 +222,9 @@ func (d *departure) push(ctx context.Context, seen view) error {
 	}
 	d.moved, d.least = holds < d.least, min(holds, d.least)
 	if holds > 0 {
-		return notYet(fmt.Sprintf("the data of %s to move: %d copies are left", d.who(), holds))
+		return notYet(fmt.Sprintf("data to move off %s: %d data replicas remaining", d.who(), holds))
 	}
-	return notYet("the database to count " + d.who() + " as gone")
+	return notYet("the database to report " + d.who() + " as removed")
 }
 
 // handOver makes sure that none of them leads, and that none of those that leave later takes over. That takes time, so it checks for a
@@ -249,7 +249,7 @@ func (r removeStep) verify(ctx context.Context) error {
 				return err
 			}
 			if len(r.leaving(seen, members)) > 0 {
-				return notYet("another region to confirm that " + joinReplicas(r.step.Payload.Targets) + " left")
+				return notYet("another region to confirm the removal of " + joinReplicas(r.step.Payload.Targets))
 			}
 		}
 		return nil
@@ -271,7 +271,7 @@ func (r recallStep) takeBack(ctx context.Context, seen view, members regions.Dat
 		state := seen.states[id.Cluster]
 		exists := planner.FindPod(state, id) != nil || len(regions.DisksOf(state, id, r.Now())) > 0
 		if move != nil && len(own) == 0 && exists && move.Kind != regions.MoveJoins {
-			return outdated(id.String() + " has left the database by now")
+			return outdated(id.String() + " has already been removed from the database")
 		}
 		leaving = append(leaving, slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return !m.Leaving })...)
 	}
@@ -279,10 +279,10 @@ func (r recallStep) takeBack(ctx context.Context, seen view, members regions.Dat
 	case len(leaving) == 0:
 		return r.restartDrained(ctx, seen, members)
 	case r.Profile.Members.TakeBack == nil:
-		return fmt.Errorf("a member of %s that is leaving cannot stay: finish the removal first", r.Profile.Name)
+		return fmt.Errorf("%s cannot cancel the removal of a member: finish the removal first", r.Profile.Name)
 	}
 	if err := r.roster().change(ctx, seen, *r.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
 		return err
 	}
-	return notYet("the database to count on " + joinReplicas(r.step.Payload.Targets) + " again")
+	return notYet("the database to recommission " + joinReplicas(r.step.Payload.Targets))
 }

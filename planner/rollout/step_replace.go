@@ -73,8 +73,8 @@ func (g giveUpStep) former(ctx context.Context, seen view, id regions.ReplicaID)
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database lists dead members without a name (%s): if one was %s, take it "+
-			"out by hand", strings.Join(dead, ", "), id)))
+		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database has dead members without a name (%s): if one of them was %s, "+
+			"remove it manually", strings.Join(dead, ", "), id)))
 	}
 	return own.IDs(), nil
 }
@@ -90,10 +90,11 @@ func (n newDiskStep) perform(ctx context.Context) error {
 		state := seen.states[n.step.Cluster]
 		move := state.Record.MoveOf(n.target())
 		if move == nil {
-			return outdated("it is no longer on record which disk of " + n.target().String() + " is given up")
+			return outdated("the state ConfigMap no longer records which volume of " + n.target().String() + " is being replaced")
 		}
 		if state.MemberList.Founds() {
-			return outdated("the list of members in " + state.Cluster + " lets an empty disk found a database")
+			return outdated("the member list in " + state.Cluster + " is still in bootstrap mode, so a replica with an empty volume " +
+				"could bootstrap a second database")
 		}
 		aside.disks = ofReplica(state, n.target(), move.Disks)
 		if err := n.requireQuorumToDiscard(seen, aside.disks); err != nil {

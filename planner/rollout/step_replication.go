@@ -26,7 +26,7 @@ func (r replicationStep) satisfied(ctx context.Context) (bool, string) {
 	if err != nil || voters < r.step.Payload.Voters {
 		return false, ""
 	}
-	return true, fmt.Sprintf("%s has %d voters", r.Profile.Hooks.Replication.Default, voters)
+	return true, fmt.Sprintf("%s already has replication factor %d", r.Profile.Hooks.Replication.Default, voters)
 }
 
 // voters returns how many voters data has that has no rule of its own. If that cannot be read, missing says what to
@@ -39,7 +39,7 @@ func (r replicationStep) voters(ctx context.Context) (voters int, missing string
 		rules, err = answers.ReadReplication(*how, stdout)
 	}
 	if err != nil {
-		return 0, fmt.Sprintf("the database to tell how many voters its data has (%v)", err), err
+		return 0, fmt.Sprintf("the database to report its replication factor (%v)", err), err
 	}
 	return regions.VotersOf(rules, how.Default), "", nil
 }
@@ -62,8 +62,8 @@ func (r replicationStep) verify(ctx context.Context) error {
 			case err != nil:
 				return []string{missing}, nil
 			case voters < r.step.Payload.Voters:
-				return []string{fmt.Sprintf("%s to have %d voters, it has %d", r.Profile.Hooks.Replication.Default, r.step.Payload.Voters,
-					voters)}, nil
+				return []string{fmt.Sprintf("%s to have replication factor %d (currently %d)", r.Profile.Hooks.Replication.Default,
+					r.step.Payload.Voters, voters)}, nil
 			}
 			return nil, nil
 		},

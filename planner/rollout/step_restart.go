@@ -17,7 +17,7 @@ func (r restartStep) target() regions.ReplicaID { return r.step.Payload.Targets[
 // owed says that the replica's pod is still the one that is to go. A watch does not see the record, so that only a fresh look tells.
 func (r restartStep) owed(state regions.ClusterState, id regions.ReplicaID) string {
 	if pod := planner.FindPod(state, id); pod != nil && state.Record.Restart.Owes(*pod) {
-		return id.String() + ": its pod is still the former one"
+		return id.String() + ": pod has not been restarted yet"
 	}
 	return ""
 }
@@ -29,7 +29,7 @@ func (r restartStep) satisfied(ctx context.Context) (bool, string) {
 		len(r.names().missing(ctx, v, r.step.Payload.Targets)) > 0 {
 		return false, ""
 	}
-	return true, r.target().String() + " is restarted already"
+	return true, r.target().String() + " has already been restarted"
 }
 
 func (r restartStep) perform(ctx context.Context) error {
@@ -76,7 +76,7 @@ func (r restartsStep) perform(ctx context.Context) error {
 	clusters := r.plan.Answering()
 	seen := r.observeAll(ctx, clusters)
 	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("find out which pods there are: %w", err)
+		return fmt.Errorf("list the pods to restart: %w", err)
 	}
 	if err := r.intend(r.step.Summary, seen); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (r restartsStep) perform(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record in %s which pods are to be restarted: %w", cluster, err)
+			return fmt.Errorf("record the pending pod restarts in %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -123,12 +123,12 @@ func (r restartedStep) perform(ctx context.Context) error {
 	clusters := r.plan.Answering()
 	seen := r.observeAll(ctx, clusters)
 	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("make sure that all are restarted: %w", err)
+		return fmt.Errorf("verify that all pods were restarted: %w", err)
 	}
 	for _, state := range seen.all() {
 		for _, pod := range state.Pods {
 			if state.Record.Restart.Owes(pod) {
-				return outdated(pod.ID.String() + " came while this run lasted, and is not restarted yet")
+				return outdated("pod " + pod.ID.String() + " appeared during this run and has not been restarted yet")
 			}
 		}
 	}
@@ -161,10 +161,10 @@ func (r restartedStep) change(ctx context.Context, cluster string, change func(*
 		return nil
 	})
 	if err != nil && !errors.Is(err, errNothingRecorded) {
-		return fmt.Errorf("record in %s that all are restarted: %w", cluster, err)
+		return fmt.Errorf("record in %s that all pods were restarted: %w", cluster, err)
 	}
 	return nil
 }
 
 // errNothingRecorded: there is nothing to change.
-var errNothingRecorded = errors.New("no restarts are on record")
+var errNothingRecorded = errors.New("no pending restarts are recorded")

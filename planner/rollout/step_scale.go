@@ -28,7 +28,7 @@ func (s scaleStep) satisfied(ctx context.Context) (bool, string) {
 	if s.step.Payload.Condition == planner.ConditionReady && len(s.names().missing(ctx, v, s.step.Payload.Targets)) > 0 {
 		return false, ""
 	}
-	return true, fmt.Sprintf("%s/%s already has %d replicas", s.step.Cluster, set.Name, set.Replicas)
+	return true, fmt.Sprintf("StatefulSet %s/%s already has %d replicas", s.step.Cluster, set.Name, set.Replicas)
 }
 
 func (s scaleStep) perform(ctx context.Context) error {
@@ -60,8 +60,8 @@ func (s scaleStep) grow(ctx context.Context, seen view, set *regions.StatefulSet
 	case set.Replicas >= want:
 		return nil
 	case s.plan.Promise.InForce && !s.step.Payload.Together && set.Replicas != want-1:
-		return outdated(fmt.Sprintf("%s/%s has only %d replicas now, so this step would add several at once", s.step.Cluster, set.Name,
-			set.Replicas))
+		return outdated(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
+			s.step.Cluster, set.Name, set.Replicas))
 	}
 	return s.raise(ctx, seen, set, want)
 }

@@ -12,7 +12,7 @@ type settingsStep struct{ stepBase }
 
 func (s settingsStep) satisfied(ctx context.Context) (bool, string) {
 	due, err := s.due(ctx, s.observeAll(ctx, s.clusters()))
-	return err == nil && len(due) == 0, "all of them were set before"
+	return err == nil && len(due) == 0, "all database settings are already set"
 }
 
 // due are the settings that nobody has changed.
@@ -21,7 +21,7 @@ func (s settingsStep) due(ctx context.Context, v view) ([]kustomize.Setting, err
 	for _, setting := range s.Profile.Settings {
 		stdout, err := s.database().ask(ctx, v, setting.Show)
 		if err != nil {
-			return nil, fmt.Errorf("read a setting of the database: %w", err)
+			return nil, fmt.Errorf("read a database setting: %w", err)
 		}
 		if _, err := setting.Show.Extract(stdout); err == nil {
 			out = append(out, setting)

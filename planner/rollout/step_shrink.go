@@ -46,8 +46,8 @@ func (s shrinkStep) perform(ctx context.Context) error {
 }
 
 // The member is decommissioned by now, so the scale-down can only be finished.
-const nextForDeniedShrink = "`quorate apply --leave-claims` finishes the scale-down and leaves the PVC in place; or allow the denied " +
-	"request, then run the same command again"
+const nextForDeniedShrink = "run `quorate apply --keep-pvc-names` to finish the scale-down and leave the PVC in place; or allow the " +
+	"denied request, then re-run the command"
 
 // endUnmounted is a reason to look again until the StatefulSet has shrunk, if no pod has mounted the replica's claims. They would go at
 // once, and the StatefulSet would make new ones with which the replica starts as a new member.
@@ -62,7 +62,7 @@ func (s shrinkStep) endUnmounted(ctx context.Context, seen view, aside keeping) 
 		}
 		return s.end(ctx, seen, aside)
 	case set.ObservedGeneration < set.Generation:
-		return notYet(id.String() + " to end")
+		return notYet("pod " + id.String() + " to terminate")
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (s shrinkStep) begin(ctx context.Context, seen view) ([]regions.GivenUp, er
 		return nil, err
 	}
 	if len(members.Of(id))+len(given(members, state.Record.MoveOf(id))) > 0 {
-		return nil, outdated(id.String() + " is a member of the database")
+		return nil, outdated(id.String() + " is still a member of the database")
 	}
 	if err := s.intend(s.step.Summary, seen); err != nil {
 		return nil, err
@@ -94,19 +94,20 @@ func (s shrinkStep) end(ctx context.Context, seen view, aside keeping) error {
 	set, pod := planner.FindSet(state, id.Pool), planner.FindPod(state, id)
 	switch {
 	case set != nil && set.Replicas > want+1:
-		return outdated(fmt.Sprintf("%s/%s has %d replicas now, so this step would end several at once", id.Cluster, id.Pool, set.Replicas))
+		return outdated(fmt.Sprintf("StatefulSet %s/%s now has %d replicas, so this step would terminate several pods at once",
+			id.Cluster, id.Pool, set.Replicas))
 	case set != nil && set.Replicas > want:
 		if err := s.pools().setRollout(ctx, seen, set, want, want); err != nil {
 			return err
 		}
-		return notYet(id.String() + " to end")
+		return notYet("pod " + id.String() + " to terminate")
 	case pod != nil && !pod.Terminating && (pod.Loose != nil || set == nil):
 		if err := s.pools().deletePod(ctx, *pod); err != nil {
 			return err
 		}
-		return notYet(id.String() + " to end")
+		return notYet("pod " + id.String() + " to terminate")
 	case pod != nil:
-		return notYet(id.String() + " to end")
+		return notYet("pod " + id.String() + " to terminate")
 	}
 	return aside.gone(state)
 }
@@ -124,9 +125,9 @@ func (s shrinkStep) unnamed(ctx context.Context) error {
 				return nil, nil
 			}
 			if s.Now().Sub(began) < nameGoes {
-				return []string{"the name of " + s.target().String() + " to go"}, nil
+				return []string{"the DNS record of " + s.target().String() + " to be removed"}, nil
 			}
-			s.emit(s.stepEvent(EventNote, s.step, "the name servers still answer "+name+": see `quorate dns verify`"))
+			s.emit(s.stepEvent(EventNote, s.step, "the DNS servers still resolve "+name+": check with `quorate dns verify`"))
 			return nil, nil
 		},
 	})
@@ -136,7 +137,7 @@ func (s shrinkStep) unnamed(ctx context.Context) error {
 func (s shrinkStep) through(ctx context.Context, seen view, disks []regions.GivenUp) error {
 	id, state := s.target(), seen.states[s.step.Cluster]
 	if len(withDisks(disks, regions.DisksOf(state, id, s.Now()))) > len(disks) {
-		return outdated(id.String() + " got another disk while it was ended")
+		return outdated("a new PVC was created for " + id.String() + " while the replica was being removed")
 	}
 	return s.endMove(ctx, id, func(r *regions.Record) {
 		if s.step.Payload.LeaveClaims {
@@ -153,7 +154,7 @@ type keeping struct {
 
 // retain makes all volumes outlive their claims.
 func (k keeping) retain(ctx context.Context) error {
-	return k.each(ctx, "keep the volume of", k.Volumes.Retain)
+	return k.each(ctx, "retain the PV of", k.Volumes.Retain)
 }
 
 // giveUp does that, and then deletes the claims.
@@ -168,7 +169,7 @@ func (k keeping) giveUp(ctx context.Context) error {
 func (k keeping) gone(state regions.ClusterState) error {
 	for _, disk := range k.disks {
 		if disk.In(state) != nil {
-			return notYet("claim " + regions.InLine(disk.Claim) + " in " + state.Cluster + " to go")
+			return notYet("PVC " + regions.InLine(disk.Claim) + " in " + state.Cluster + " to be deleted")
 		}
 	}
 	return nil
@@ -183,7 +184,7 @@ func (k keeping) keep(ctx context.Context) error {
 	return k.waits().poll(ctx, wait{
 		clusters: []string{k.step.Cluster}, deadline: k.timeout(), recheck: volumeRecheck,
 		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			return retryChanged(k.each(ctx, "set aside the volume of", keep), k.step.Cluster)
+			return retryChanged(k.each(ctx, "create a retained PVC for the PV of", keep), k.step.Cluster)
 		},
 	})
 }

@@ -23,7 +23,7 @@ func (u updateStep) satisfied(ctx context.Context) (bool, string) {
 	if len(u.names().missing(ctx, v, u.step.Payload.Targets)) > 0 {
 		return false, ""
 	}
-	return true, u.target().String() + " already runs " + set.UpdateRevision
+	return true, u.target().String() + " already runs revision " + set.UpdateRevision
 }
 
 func (u updateStep) perform(ctx context.Context) error {
@@ -74,7 +74,8 @@ func (u updateStep) partition(state regions.ClusterState, set *regions.StatefulS
 		switch {
 		case pod == nil || pod.Revision == set.UpdateRevision || id == target:
 		case ordinal > target.Ordinal:
-			return 0, outdated(fmt.Sprintf("%s has an earlier revision too, and its controller would restart it before %s", id, target))
+			return 0, outdated(fmt.Sprintf("pod %s is also at an old revision, and the StatefulSet controller would restart it before "+
+				"%s", id, target))
 		default:
 			partition = target.Ordinal // holds this one
 		}
@@ -134,9 +135,9 @@ func onRevision(state regions.ClusterState, id regions.ReplicaID) string {
 	case set == nil || pod == nil:
 		return id.String() + ": pod does not exist yet"
 	case set.ObservedGeneration < set.Generation:
-		return id.String() + ": the StatefulSet controller has not processed the newest template yet"
+		return id.String() + ": the StatefulSet controller has not observed the new pod template yet"
 	case pod.Revision != set.UpdateRevision:
-		return fmt.Sprintf("%s: pod has revision %s, not yet %s", id, pod.Revision, set.UpdateRevision)
+		return fmt.Sprintf("%s: pod is at revision %s, expected %s", id, pod.Revision, set.UpdateRevision)
 	}
 	return ""
 }

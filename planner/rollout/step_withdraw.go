@@ -61,10 +61,10 @@ func (w withdrawStep) deserted(ctx context.Context) (seen view, err error) {
 			}
 			state := seen.states[w.step.Cluster]
 			if len(planner.Expected(state))+len(regions.Moving(state))+len(regions.Claimed(state, w.Topology.PoolNames())) > 0 {
-				return nil, outdated(state.Cluster + " has replicas or their disks again")
+				return nil, outdated("cluster " + state.Cluster + " has replicas or replica PVCs again")
 			}
 			if len(state.Pods) > 0 {
-				return []string{state.Pods[0].ID.String() + " to end"}, nil
+				return []string{"pod " + state.Pods[0].ID.String() + " to terminate"}, nil
 			}
 			return w.stillNamed(ctx), nil
 		},
@@ -75,9 +75,9 @@ func (w withdrawStep) deserted(ctx context.Context) (seen view, err error) {
 func (w withdrawStep) stillNamed(ctx context.Context) []string {
 	switch answer, err := w.Authority.Lookup(ctx, dns.ClusterName(w.Topology.Spec.DNS.Zone, w.step.Cluster)); {
 	case err != nil:
-		return []string{fmt.Sprintf("the name of %s to be withdrawn: %v", w.step.Cluster, err)}
+		return []string{fmt.Sprintf("the DNS record of cluster %s to be removed: %v", w.step.Cluster, err)}
 	case len(answer) > 0:
-		return []string{"the name of " + w.step.Cluster + " to be withdrawn"}
+		return []string{"the DNS record of cluster " + w.step.Cluster + " to be removed"}
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (w withdrawStep) endSet(ctx context.Context, name string) error {
 				return missing, nil
 			}
 			if set.Replicas > 0 {
-				return nil, fmt.Errorf("somebody has given StatefulSet %s in %s replicas again", name, w.step.Cluster)
+				return nil, fmt.Errorf("another client has scaled StatefulSet %s/%s up again", w.step.Cluster, name)
 			}
 			if err := w.Removal.End(ctx, w.step.Cluster, *set); err != nil {
 				return retryChanged(fmt.Errorf("delete StatefulSet %s in %s: %w", name, w.step.Cluster, err), w.step.Cluster)
@@ -146,7 +146,7 @@ func (w withdrawStep) endRecord(ctx context.Context, state regions.ClusterState)
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("empty the record in %s: %w", w.step.Cluster, err)
+		return fmt.Errorf("clear the state ConfigMap in %s: %w", w.step.Cluster, err)
 	}
 	return w.wrote(w.record().String(), "")
 }
@@ -176,7 +176,7 @@ type forgetStep struct{ stepBase }
 func (f forgetStep) perform(ctx context.Context) error {
 	seen := f.observeAll(ctx, f.clusters())
 	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("look at the clusters that stay: %w", err)
+		return fmt.Errorf("read the remaining clusters: %w", err)
 	}
 	if err := f.intend(f.step.Summary, seen); err != nil {
 		return err
@@ -198,7 +198,7 @@ func (f forgetStep) perform(ctx context.Context) error {
 	}
 	for _, cluster := range knowing {
 		if err := f.Records.Update(ctx, cluster, func(r *regions.Record) error { r.Forget(f.step.Cluster); return nil }); err != nil {
-			return fmt.Errorf("take it off the record in %s: %w", cluster, err)
+			return fmt.Errorf("remove the cluster from the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil

@@ -80,9 +80,9 @@ func (x *execution) action(s planner.Step) (action, error) {
 		}
 	}
 	if hook := s.Payload.Hook; hook != "" {
-		return nil, fmt.Errorf("step %s: profile %s has no hook %q that this version of quorate can run: use "+
-			"the version that made the plan",
-			s.ID, x.Profile.Name, hook)
+		return nil, fmt.Errorf("step %s: profile %s has no hook %q that this version of quorate can run: use the version that created "+
+			"the plan", s.ID, x.Profile.Name, hook)
 	}
-	return nil, fmt.Errorf("step %s: this version of quorate cannot run steps of kind %q: use the version that made the plan", s.ID, s.Kind)
+	return nil, fmt.Errorf("step %s: this version of quorate cannot run steps of kind %q: use the version that created the plan", s.ID,
+		s.Kind)
 }

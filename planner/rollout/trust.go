@@ -87,15 +87,15 @@ func (c certificatesStep) arrive(ctx context.Context) error {
 			for _, cluster := range c.clusters() {
 				state := v.states[cluster]
 				if present := state.Certificates; present == nil || present.Generation < c.step.Payload.Generation {
-					missing = append(missing, "the certificates of "+cluster)
+					missing = append(missing, "the certificates in "+cluster+" to be updated")
 					continue
 				}
 				for _, id := range c.certified(state) {
 					if arrived, err := c.Files.Arrived(ctx, id, *state.Certificates); err != nil {
-						missing = append(missing, fmt.Sprintf("%s to have its new certificate (%v)", id, err))
+						missing = append(missing, fmt.Sprintf("pod %s to receive its new certificate (%v)", id, err))
 					} else if !arrived {
-						missing = append(missing, id.String()+" to have its new certificate; the kubelet brings it into the pod within a "+
-							"minute or two")
+						missing = append(missing, "pod "+id.String()+" to receive its new certificate (the kubelet updates mounted "+
+							"Secrets within a minute or two)")
 					}
 				}
 			}
@@ -135,8 +135,8 @@ func (x trustRecords) remember(ctx context.Context) {
 		if trusted := x.Trusted[cluster]; trusted != "" {
 			if err := x.change(ctx, cluster, func(r *regions.TrustRecord) { r.Trusted = trusted }); err != nil && ctx.Err() == nil {
 				x.emit(Event{
-					Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("%s did not record whom its replicas trust; the run "+
-						"goes on: %s", cluster, reason(err)),
+					Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("cannot record in %s which CAs its replicas trust; the run "+
+						"continues: %s", cluster, reason(err)),
 				})
 			}
 		}
@@ -157,7 +157,7 @@ func (x trustRecords) change(ctx context.Context, cluster string, edit func(*reg
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("record whom the replicas of %s trust: %w", cluster, err)
+		return fmt.Errorf("record which CAs the replicas in %s trust: %w", cluster, err)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ func (g guard) unhealthy(ctx context.Context, v view) map[regions.ReplicaID]stri
 	for _, state := range v.all() {
 		for _, id := range aboutToBeReplaced(state) {
 			if out[id] == "" {
-				out[id] = id.String() + ": its controller is about to replace it"
+				out[id] = id.String() + ": the StatefulSet controller is about to restart the pod"
 			}
 		}
 	}
@@ -30,7 +30,7 @@ func downReasons(v view) map[regions.ReplicaID]string {
 	for id := range planner.Down(v.all()) {
 		out[id] = planner.Blocker(v.states[id.Cluster], id, planner.ConditionReady)
 		if out[id] == "" {
-			out[id] = id.String() + " is down"
+			out[id] = id.String() + ": replica is down"
 		}
 	}
 	return out

@@ -20,7 +20,7 @@ func (x *execution) markUnverified(ctx context.Context) error {
 	if !x.owesCheck() {
 		return nil
 	}
-	return x.recordAll(ctx, "unverified", "record that the database must be checked after this run's changes",
+	return x.recordAll(ctx, "unverified", "record that a database health check is pending",
 		func(d *regions.DatabaseRecord) bool { return d.Unverified == "" }, x.Run)
 }
 
@@ -41,9 +41,9 @@ func (x *execution) markVerified(ctx context.Context) error {
 		return err
 	}
 	if err := look.named(ctx); err != nil {
-		return fmt.Errorf("look at the names of all replicas once more: %w", err)
+		return fmt.Errorf("verify the DNS records of all replicas: %w", err)
 	}
-	return x.recordAll(ctx, "verified", "record that the database was checked",
+	return x.recordAll(ctx, "verified", "record that the database health check passed",
 		func(d *regions.DatabaseRecord) bool { return d.Unverified != "" }, "")
 }
 
@@ -78,7 +78,7 @@ func (x *execution) recordAll(ctx context.Context, step, detail string, due func
 				return nil
 			})
 			if err != nil {
-				return fmt.Errorf("%s in %s (the next apply does it): %w", detail, cluster, err)
+				return fmt.Errorf("%s in %s (the next apply retries this): %w", detail, cluster, err)
 			}
 			return nil
 		})

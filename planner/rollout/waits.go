@@ -144,9 +144,9 @@ func (w waits) overdue(ctx context.Context, until wait, missing string, cause er
 	if cause == nil {
 		cause = w.observeAll(ctx, until.clusters).firstError()
 	}
-	text := "gave up after " + until.deadline.String()
+	text := "timed out after " + until.deadline.String()
 	if missing != "" { // otherwise not even the first look ended
-		text += "; still waiting for " + missing
+		text += " waiting for " + missing
 	}
 	if cause != nil {
 		return fmt.Errorf("%s: %w", text, cause)
@@ -213,7 +213,7 @@ func retryChanged(err error, cluster string) ([]string, error) {
 	case errors.As(err, &reason):
 		return []string{string(reason)}, nil
 	case errors.Is(err, ErrChanged):
-		return []string{cluster + " to stay unchanged between a look and the write that follows"}, nil
+		return []string{"concurrent changes in cluster " + cluster + " to stop (retrying after a write conflict)"}, nil
 	}
 	return nil, err
 }
