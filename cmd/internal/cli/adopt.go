@@ -50,46 +50,45 @@ func adoptCommand(a *app) *cobra.Command {
 	var o adoption
 	cmd := &cobra.Command{
 		Use:   "adopt",
-		Short: "Take over a database that is already running, without restarting a replica",
-		Long: "adopt reads a database that was installed by other means (kubectl, Helm, scripts) from all its clusters. It writes\n" +
-			"a topology and a kustomize base that describe the database as it runs now. Then it shows the plan that takes it\n" +
-			"over: which fields quorate will own, what differs and what is recorded. The plan runs once you approve it; no pod\n" +
-			"is restarted. Secrets are neither read nor copied, and existing files are never overwritten. After an interruption\n" +
-			"run the same command again: it continues where it stopped.\n" +
-			"\n" +
-			"With --into it also writes spread.yaml and the component spread/, which describe the database in more clusters;\n" +
-			"`quorate apply -f spread.yaml` leads there. Before it writes anything it checks that the pods of all these clusters\n" +
-			"have different addresses and reach one another, for which a small pod of --probe-image runs in each for a moment.",
-		Example: "  quorate adopt --cluster use1=prod-east@us-east1 --cluster usw1=prod-west@us-west1 --namespace bank --zone " +
-			"bank.db.example.com -o bank\n" +
-			"  quorate adopt --cluster use1=prod-east@us-east1 --zone bank.db.example.com --auto-approve  # in a script: without a " +
-			"question\n" +
-			"  quorate adopt --cluster usw1=usw1@us-west1 --into use1=use1@us-east1 --into euw1=euw1@europe-west1 --zone " +
-			"bank.db.example.com --probe-image registry.example.com/quorate:v1.0.0\n" +
-			"  quorate plan -f bank/topology.yaml  # afterwards: nothing to do",
+		Short: "Manage an already running database, without restarting it",
+		Long: "Adopt a running database that was installed by other means (kubectl, Helm, scripts).\n\n" +
+			"adopt reads the database from all its clusters, and writes a topology file and a kustomize base that describe it. It then " +
+			"shows the adoption plan: which fields quorate will own, what differs, and what will be recorded. The plan runs after you " +
+			"approve it, and restarts no pod. Secrets are neither read nor copied, and existing files are never overwritten. If the " +
+			"command is interrupted, re-run it to resume.\n\nWith --into, adopt also prepares a multi-region expansion. It writes " +
+			"spread.yaml and the kustomize component spread/, which add the new clusters when you run `quorate apply -f spread.yaml`. " +
+			"Before writing any file, it checks that the pod addresses of the clusters do not overlap and that pods can connect across " +
+			"clusters. This check briefly runs a small --probe-image pod in each cluster.",
+		Example: "  # Adopt a database that runs in two clusters, and write the files to bank/\n" +
+			"  quorate adopt --namespace bank --zone bank.db.example.com -o bank \\\n    --cluster use1=prod-east@us-east1 --cluster " +
+			"usw1=prod-west@us-west1\n\n  # Verify the result: the plan should show no changes\n  quorate plan -f bank/topology.yaml\n\n" +
+			"  # Adopt without a prompt\n  quorate adopt --cluster use1=prod-east@us-east1 \\\n    --zone bank.db.example.com " +
+			"--auto-approve\n\n  # Adopt, and prepare the expansion to two more regions\n" +
+			"  quorate adopt --cluster usw1=usw1@us-west1 --zone bank.db.example.com \\\n    --into use1=use1@us-east1 --into " +
+			"euw1=euw1@europe-west1 \\\n    --probe-image registry.example.com/quorate:v1.0.0",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.adopt(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&o.clusters, "cluster", nil, "a cluster, as `NAME=CONTEXT@REGION`; repeat it for each cluster")
-	flags.StringArrayVar(&o.namespaces, "namespace", nil, "the database's `namespace`, or CLUSTER=NAMESPACE if the clusters differ "+
-		"(default: default)")
-	flags.StringArrayVar(&o.options.Sets, "statefulset", nil, "the `name` of the database's StatefulSet; needed if the namespace has "+
-		"several")
-	flags.StringVar(&o.options.Name, "name", "", "the deployment's `name` (default: the StatefulSet's)")
-	flags.StringVar(&o.options.Zone, "zone", "", "the DNS `zone` in which the replicas get additional names")
-	flags.StringArrayVar(&o.options.Authorities, "authority", nil, "a name server of the zone, `host:port`; outside of a sandbox it is "+
-		"needed before anything can run")
-	flags.StringVar(&o.options.Model, "model", "", "how a database that quorate does not know survives failures: none, or `quorum-group` "+
-		"if all replicas vote in one group")
-	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "take over the fields of this field `manager` too, in addition to those of "+
-		"kubectl and Helm")
-	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "the `directory` for topology.yaml and base")
+	flags.StringArrayVar(&o.clusters, "cluster", nil, "cluster in which the database runs, as `NAME=CONTEXT@REGION` (repeatable)")
+	flags.StringArrayVar(&o.namespaces, "namespace", nil, "`namespace` of the database, or CLUSTER=NAMESPACE if it differs between "+
+		"clusters (default: default)")
+	flags.StringArrayVar(&o.options.Sets, "statefulset", nil, "`name` of the database's StatefulSet; required if the namespace has more "+
+		"than one")
+	flags.StringVar(&o.options.Name, "name", "", "`name` of the deployment (default: the name of the StatefulSet)")
+	flags.StringVar(&o.options.Zone, "zone", "", "DNS `zone` for the replicas' cross-cluster DNS names")
+	flags.StringArrayVar(&o.options.Authorities, "authority", nil, "authoritative DNS server for --zone, as `host:port`; required to "+
+		"run a plan, except in a sandbox")
+	flags.StringVar(&o.options.Model, "model", "", "quorum model of a database without a built-in profile: none, or `quorum-group` if "+
+		"all replicas vote in one group")
+	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "take ownership of the fields of this field `manager`, in addition to those "+
+		"of kubectl and Helm (repeatable)")
+	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "`directory` in which to write topology.yaml and base/")
 	o.addFlags(cmd)
 	flags.BoolVar(&o.options.SkipDataVolumeChecks, "skip-data-volume-checks", false, "with --into: allow a data directory that is not "+
 		"on a PVC")
 	changeFlags(cmd, &o.consent)
-	dryRunShows(cmd, "write the files and show the plan, without asking")
+	dryRunShows(cmd, "write the files and show the plan, without changing the clusters")
 	return cmd
 }
 
@@ -104,13 +103,13 @@ func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
 	}
 	file := filepath.Join(o.dir, "topology.yaml")
 	a.session.File = file
-	fmt.Fprintf(a.err, "%s and %s describe the database as it runs now\n", file, filepath.Join(o.dir, "base"))
+	fmt.Fprintf(a.err, "generated %s and %s from the running database\n", file, filepath.Join(o.dir, "base"))
 	for _, note := range result.Notes {
 		fmt.Fprintln(a.err, "note: "+regions.OneLine(note))
 	}
 	if len(o.into) > 0 && len(o.options.Authorities) > 0 {
-		fmt.Fprintf(a.err, "the name server has to run before the database is taken over: quorate dns serve -f %s\n",
-			filepath.Join(o.dir, adopt.SpreadFile))
+		fmt.Fprintf(a.err, "start the DNS server before adopting the database: quorate dns serve -f %s\n", filepath.Join(o.dir,
+			adopt.SpreadFile))
 	}
 	if err := a.takeOver(ctx, o, file); err != nil || len(o.into) == 0 {
 		return err
@@ -130,7 +129,7 @@ func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
 			files[name] = existing
 		case adopt.LacksOnlyScaleInProtection(existing, earlier):
 			files[name] = existing
-			fmt.Fprintf(a.err, "note: %s is kept as it is; consider adding `scaleInProtection: enabled` to its spec\n", path)
+			fmt.Fprintf(a.err, "note: existing file %s was not changed; consider adding `scaleInProtection: enabled` to its spec\n", path)
 		}
 	}
 }
@@ -171,7 +170,7 @@ func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 	o.dryRun = o.dryRun || !o.approved && !a.inTerminal
 	var plan *planner.Plan
 	err := a.change(ctx, change{
-		consent: o.consent, question: "Take the database over? Only 'yes' does: ", files: file + " is written already",
+		consent: o.consent, question: "Adopt this database? Only 'yes' is accepted: ", files: file + " has already been written",
 		plan: func(ctx context.Context) (planned, error) {
 			w, observed, err := a.session.LookTakingOver(ctx, slices.Concat(formerManagers(), o.takeFrom))
 			if err != nil {
@@ -185,17 +184,17 @@ func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 			if n == 0 {
 				return nil
 			}
-			return failure.Unsafe(fmt.Errorf("taking over the database would restart %d replicas, and adopt never restarts any (nothing "+
-				"was changed): compare the differences above, correct the files in %s until they match what runs; or, if you want these "+
-				"changes, run `quorate apply -f %s`", n, o.dir, file))
+			return failure.Unsafe(fmt.Errorf("cannot adopt the database: the plan would restart %d replicas, and adopt never restarts "+
+				"pods (nothing was changed); edit the files in %s to remove the differences shown above, or run `quorate apply -f %s` "+
+				"to roll out these changes", n, o.dir, file))
 		},
 	})
 	switch {
 	case err != nil || plan.Empty():
 	case o.dryRun:
-		fmt.Fprintln(a.err, "nothing was changed; to take over the database, run the same command with --auto-approve")
+		fmt.Fprintln(a.err, "no cluster was changed; to adopt the database, re-run the command with --auto-approve")
 	default:
-		fmt.Fprintf(a.err, "the database is taken over; to manage it from now on: quorate plan -f %s\n", file)
+		fmt.Fprintf(a.err, "database adopted; to manage it, start with: quorate plan -f %s\n", file)
 	}
 	return err
 }
@@ -207,11 +206,11 @@ func unadoptable(err error) error {
 		return failure.Invalid(err)
 	}
 	var text strings.Builder
-	text.WriteString("the database cannot be adopted as it is (nothing was written or changed):")
+	text.WriteString("cannot adopt the database in its current state (no file or cluster was changed):")
 	for _, problem := range unfit.Problems.Errors {
 		text.WriteString("\n  " + problem.Error())
 	}
-	return failure.Advise(failure.Unsafe(errors.New(text.String())), "fix these problems in the clusters, then run the same command again")
+	return failure.Advise(failure.Unsafe(errors.New(text.String())), "fix these problems in the clusters, then re-run the command")
 }
 
 // places reads the clusters, those of --into last, and their namespaces, and reports all problems together.
@@ -226,7 +225,7 @@ func (o adoption) places() ([]adopt.Cluster, error) {
 		c, err := clusterOf(text, out)
 		if same := func(other adopt.Cluster) bool { return other.Context == c.Context }; err == nil && n >= len(o.clusters) &&
 			slices.ContainsFunc(out, same) {
-			err = errors.New("has the context of another cluster")
+			err = errors.New("uses the same kubeconfig context as another cluster")
 		}
 		if err != nil {
 			problems = multierror.Append(problems, fmt.Errorf("%s %q %w", flag, text, err))
@@ -235,12 +234,12 @@ func (o adoption) places() ([]adopt.Cluster, error) {
 		out = append(out, c)
 	}
 	if len(o.clusters) == 0 {
-		problems = multierror.Append(problems, errors.New("--cluster is missing: name every cluster in which the database runs, as "+
+		problems = multierror.Append(problems, errors.New("--cluster is required: specify every cluster in which the database runs, as "+
 			"NAME=CONTEXT@REGION"))
 	}
 	if o.options.Zone == "" {
-		problems = multierror.Append(problems, errors.New("--zone is missing: name a DNS zone of your own, such as bank.db.example.com; "+
-			"the replicas get additional names in it"))
+		problems = multierror.Append(problems, errors.New("--zone is required: specify a DNS zone that you control, such as "+
+			"bank.db.example.com, for the replicas' cross-cluster DNS names"))
 	}
 	problems = multierror.Append(problems, o.place(out)...)
 	return out, problems.ErrorOrNil()
@@ -252,9 +251,9 @@ func clusterOf(text string, others []adopt.Cluster) (adopt.Cluster, error) {
 	i := strings.LastIndex(rest, "@") // a context may contain an @ too
 	switch {
 	case !named || name == "" || i < 1 || i == len(rest)-1:
-		return adopt.Cluster{}, errors.New("is not of the form NAME=CONTEXT@REGION, such as use1=prod-east@us-east1")
+		return adopt.Cluster{}, errors.New("is invalid: expected NAME=CONTEXT@REGION, such as use1=prod-east@us-east1")
 	case slices.ContainsFunc(others, func(c adopt.Cluster) bool { return c.Name == name }):
-		return adopt.Cluster{}, errors.New("has the name of another cluster")
+		return adopt.Cluster{}, errors.New("uses the same name as another cluster")
 	}
 	return adopt.Cluster{Name: name, Context: rest[:i], Region: rest[i+1:]}, nil
 }
@@ -272,7 +271,7 @@ func (o adoption) place(clusters []adopt.Cluster) []error {
 				clusters[i].Namespace = text
 			}
 		case !known:
-			errs = append(errs, fmt.Errorf("--namespace %q: no --cluster is named %s", text, cluster))
+			errs = append(errs, fmt.Errorf("--namespace %q: cluster %s is not defined by any --cluster flag", text, cluster))
 		default:
 			own[cluster] = namespace
 		}

@@ -12,8 +12,7 @@ import (
 const alsoRead = "also-read"
 
 func alsoReadFlag(flags *pflag.FlagSet) {
-	flags.StringArray(alsoRead, nil, "a `directory` outside of the topology's git work tree in which files that it names may lie; may be "+
-		"repeated")
+	flags.StringArray(alsoRead, nil, "allow the topology to reference files in this `directory`, outside its Git work tree (repeatable)")
 }
 
 // alsoRead returns the directories that the caller of the command allows.

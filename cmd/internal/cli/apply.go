@@ -20,18 +20,23 @@ func applyCommand(a *app) *cobra.Command {
 	var unchecked bool
 	cmd := &cobra.Command{
 		Use: "apply [FILE]", SuggestFor: []string{"create", "up"},
-		Short: "Show the plan, ask, and run it; or run a saved plan",
-		Long: "apply shows the plan, asks for approval on a terminal (elsewhere pass --auto-approve), and runs it.\n" +
-			"Before an installation it checks whether the clusters can run the deployment, as `quorate preflight` does.\n" +
-			"FILE is the topology, as with -f, or a plan that `quorate plan -o FILE` saved. It runs such a plan without\n" +
-			"asking, and repairs what went down meanwhile. If anything that the plan depends on has changed since, it says\n" +
-			"what, changes nothing and exits 16. If the plan was saved with override flags, such as\n" +
-			"--allow-removal or --force-manager, repeat them here.\n" +
-			"Interrupt it once to stop after the current step, twice to abort now. After an interruption, a failure\n" +
-			"or a crash run the same command again: it looks at the clusters and continues from there.\n" +
-			"While a region does not answer, apply does elsewhere what the promise still allows, says what has to wait, and exits 17.",
-		Example: "  quorate apply\n  quorate apply --auto-approve --output json\n  quorate plan -o bank.plan && quorate apply bank.plan",
-		Args:    atMostOne("one topology, or a file that `quorate plan -o FILE` saved"),
+		Short: "Install, upgrade or change the database to match the topology",
+		Long: "Install, upgrade or change the database so that it matches the topology file.\n\n" +
+			"apply shows the plan, prompts for approval, and runs it. Without a terminal, pass --auto-approve. Before an installation " +
+			"it runs the checks of `quorate preflight`. To upgrade the database, change spec.image in the topology file first.\n\n" +
+			"Press Ctrl-C once to stop after the current step, or twice to abort immediately. After an interruption, failure or crash, " +
+			"re-run the command: it resumes from the current state of the clusters. If a region is unreachable, apply makes the changes " +
+			"in the other regions that the survival goal allows, lists the deferred changes, and exits with code 17.\n\n" +
+			"FILE is either a topology file (as with -f) or a plan saved by `quorate plan -o FILE`. A saved plan runs without a prompt, " +
+			"and also repairs replicas that have failed since it was saved. If anything else that the plan depends on has changed, " +
+			"apply reports the differences, changes nothing, and exits with code 16.\n\n" +
+			"Override flags must be repeated when you apply a saved plan, so that a tampered plan file cannot set them. The override " +
+			"flags are --allow-removal, --discard-volume, --expect-nodes, --force-manager, --gitops-suspended, --keep-pvc-names, " +
+			"--new-ca, --new-volumes-only, --reapply, --rebuilt, --restart-to-expand and --skip-data-volume-checks.",
+		Example: "  quorate apply\n\n  # Apply without a prompt, and print progress as JSON\n" +
+			"  quorate apply --auto-approve --output json\n\n  # Save a plan, then apply exactly that plan\n" +
+			"  quorate plan -o bank.plan && quorate apply bank.plan",
+		Args: atMostOne("one topology file or saved plan"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && !isTopology(args[0]) {
 				return c.applySaved(cmd.Context(), args[0], how.dryRun, unchecked)
@@ -43,9 +48,9 @@ func applyCommand(a *app) *cobra.Command {
 		},
 	}
 	changeFlags(cmd, &how)
-	how.instead = "read the output of `quorate plan`, then pass --auto-approve; or save the plan with `quorate plan -o FILE`, and run it " +
-		"with `quorate apply FILE`"
-	cmd.Flags().BoolVar(&unchecked, "skip-preflight", false, "install without checking whether the clusters can run the deployment")
+	how.instead = "review `quorate plan`, then pass --auto-approve; or save the plan with `quorate plan -o FILE` and run `quorate apply " +
+		"FILE`"
+	cmd.Flags().BoolVar(&unchecked, "skip-preflight", false, "skip the preflight checks before an installation")
 	planFlags(cmd, a)
 	return cmd
 }
@@ -59,7 +64,7 @@ func (a applyCmd) apply(ctx context.Context, how consent, unchecked bool) error 
 		if left == 0 || !is[*rollout.Stopped](err) || exitCode(err) != ExitUnreachable {
 			return err
 		}
-		fmt.Fprintf(a.err, "%v\nlooking at what can be done without it\n", err)
+		fmt.Fprintf(a.err, "%v\nre-planning without the unreachable cluster\n", err)
 	}
 }
 
@@ -100,7 +105,7 @@ func (a applyCmd) applyOnce(ctx context.Context, how consent, unchecked, follows
 		check: a.clustersFit(unchecked),
 	})
 	if err == nil && installs != "" && !how.dryRun {
-		fmt.Fprintf(a.err, "to work with the database: %s\n", installs)
+		fmt.Fprintf(a.err, "to connect to the database: %s\n", installs)
 	}
 	return err
 }

@@ -30,8 +30,9 @@ func (e stalePlan) Error() string {
 // the plan. A --reapply that the plan does not have has no effect and is accepted.
 func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	if len(a.wishes.Without) > 0 {
-		return failure.Advise(failure.Invalid(errors.New("--without has no effect on a saved plan, which needs every region's say")),
-			"run `quorate apply --without REGION`, which makes a plan of its own")
+		return failure.Advise(failure.Invalid(errors.New("--exclude-region cannot be used with a saved plan, which requires every "+
+			"region to be part of the lock quorum")),
+			"run `quorate apply --exclude-region REGION` without a plan file")
 	}
 	if err := a.checkWishes(false); err != nil {
 		return err
@@ -49,13 +50,13 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 		return func(flag string) bool { return slices.Contains(list, flag) }
 	}
 	if other := slices.DeleteFunc(slices.Clone(said), isIn(wanted)); len(other) > 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s was saved without %s, and does nothing of the kind", file,
-			strings.Join(other, " "))), "leave that out; or save a new plan: "+a.planAgain(file, said...))
+		return failure.Advise(failure.Invalid(fmt.Errorf("cannot use %s with plan %s, which was saved without it", strings.Join(other,
+			" "), file)), "apply the plan with only the flags that it was saved with, or save a new plan: "+a.planAgain(file, said...))
 	}
 	if unsaid := slices.DeleteFunc(slices.Clone(wanted), isIn(said)); len(unsaid) > 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s was saved with %s, and so does what quorate refuses otherwise; the file "+
-			"alone is not believed in that (nothing was changed)", file, strings.Join(unsaid, " "))),
-			"if that is what you want: "+a.applyFile(file, all))
+		return failure.Advise(failure.Invalid(fmt.Errorf("plan %s was saved with %s; override flags must be repeated at apply time, so "+
+			"that a tampered plan file cannot set them (nothing was changed)", file, strings.Join(unsaid, " "))),
+			"to confirm the overrides, run: "+a.applyFile(file, all))
 	}
 	given.Again, given.Rebuilt = saved.Again, saved.Rebuilt
 	return nil
@@ -83,7 +84,7 @@ func (a applyCmd) applySaved(ctx context.Context, file string, dry, unchecked bo
 		check: func(ctx context.Context, p planned) error {
 			err := fits(ctx, p)
 			if done := saved.Done(p.plan); err == nil && done > 0 {
-				fmt.Fprintf(a.err, "continuing the saved plan %s: %d of %d steps are already done\n", file, done, len(saved.Steps))
+				fmt.Fprintf(a.err, "resuming saved plan %s: %d of %d steps are already complete\n", file, done, len(saved.Steps))
 			}
 			return err
 		},
@@ -119,7 +120,7 @@ func (a *app) afterSavedRun(file string, err error) error {
 	if !is[*rollout.Stopped](err) || exitCode(err) != ExitError {
 		return err // the same command can continue, whatever the topology
 	}
-	return failure.Advise(err, nextStep(err)+"; after a change of the topology first save a new plan: "+a.planAgain(file))
+	return failure.Advise(err, nextStep(err)+"; if you change the topology, save a new plan first: "+a.planAgain(file))
 }
 
 // savedDeployment checks everything about a saved plan that can be checked without contacting a cluster, then connects to its clusters.
@@ -129,8 +130,8 @@ func (a applyCmd) savedDeployment(ctx context.Context, file string, saved *plann
 		return nil, err
 	}
 	if name := w.Topology.Metadata.Name; saved.Deployment != name {
-		return nil, failure.Invalid(fmt.Errorf("%s is a plan for deployment %s, but %s is the topology of %s: name the right topology "+
-			"with -f", file, saved.Deployment, w.File, name))
+		return nil, failure.Invalid(fmt.Errorf("%s is a plan for deployment %s, but %s describes deployment %s: select the matching "+
+			"topology file with -f", file, saved.Deployment, w.File, name))
 	}
 	if moved := saved.MovedOffline(w.Input(nil)); len(moved) > 0 {
 		return nil, a.stale(file, moved)
@@ -150,7 +151,7 @@ func (a *app) refusedWhenSaved(file string, plan *planner.Plan) error {
 	if err := a.announce(plan); err != nil {
 		return err
 	}
-	return failure.Advise(session.Runnable(plan), "fix what is refused above, then save a new plan: "+a.planAgain(file))
+	return failure.Advise(session.Runnable(plan), "resolve the refusals listed above, then save a new plan: "+a.planAgain(file))
 }
 
 // stale reports what has moved. For machines it also prints a line of its own.
@@ -160,7 +161,7 @@ func (a *app) stale(file string, moved []planner.Moved) error {
 			return err
 		}
 	}
-	return failure.Advise(stalePlan{file, moved}, "check what would change now, and save a new plan: "+a.planAgain(file))
+	return failure.Advise(stalePlan{file, moved}, "save and review a new plan: "+a.planAgain(file))
 }
 
 // nextForPlan says what to do about a file that cannot be read as a saved plan.
@@ -170,7 +171,7 @@ func (a applyCmd) nextForPlan(file string, err error) string {
 	case missing && !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(file)):
 		return "save the plan first: " + a.planAgain(file)
 	case missing, errors.Is(err, errNotRegular), errors.Is(err, planner.ErrNotSaved):
-		return "name a file that `quorate plan -o FILE` saved, or a topology, which says `kind: Topology`"
+		return "specify a plan saved by `quorate plan -o FILE`, or a topology file (`kind: Topology`)"
 	}
 	return "save a new plan: " + a.planAgain(file)
 }

@@ -18,7 +18,7 @@ import (
 type certsCmd struct{ *app }
 
 func certsCommand(a *app) *cobra.Command {
-	return groupCommand("certs", "Certificates of a secure database: issue one for a client, check and replace those of the replicas",
+	return groupCommand("certs", "Issue, check, renew and rotate TLS certificates",
 		certsClientCommand(a), certsCheckCommand(a), certsRenewCommand(a), certsRotateCommand(a), certsScheduleCommand(a))
 }
 
@@ -27,15 +27,16 @@ func certsClientCommand(a *app) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "client NAME",
-		Short: "Issue a certificate with which a person or a program uses the database",
-		Long: "client issues a certificate for the database's user NAME and writes three files: client.NAME.crt, client.NAME.key and\n" +
-			"ca.crt, by which the client knows the replicas. It needs the right to read the key of the deployment's certificate\n" +
-			"authority (CA). No file is overwritten. A certificate cannot be revoked: take the user's rights away in the database.",
+		Short: "Issue a client certificate for a database user",
+		Long: "Issue a client certificate for the database user NAME.\n\n" +
+			"The command writes client.NAME.crt, client.NAME.key and ca.crt, which the client uses to verify the replicas. Existing " +
+			"files are never overwritten. You need permission to read the private key of the deployment's certificate authority (CA).\n" +
+			"\nCertificates cannot be revoked. To remove a user's access, revoke their privileges in the database.",
 		Example: "  quorate certs client shop --output-dir certs",
 		Args:    oneUser,
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.client(cmd.Context(), args[0], dir) },
 	}
-	cmd.Flags().StringVar(&dir, "output-dir", ".", "the `directory` for the files; it is made where it does not exist")
+	cmd.Flags().StringVar(&dir, "output-dir", ".", "`directory` in which to write the files; created if it does not exist")
 	return cmd
 }
 
@@ -45,12 +46,12 @@ var userName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
 // oneUser accepts exactly one argument, the name of a user.
 func oneUser(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%d names are given, and one is needed: that of the user for whom the "+
-			"certificate is", len(args))), "see `quorate certs client --help`")
+		return failure.Advise(failure.Invalid(fmt.Errorf("expected one database user name, got %d arguments", len(args))),
+			"see `quorate certs client --help`")
 	}
 	if !userName.MatchString(args[0]) {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%q cannot be the name of a user", args[0])),
-			"write letters, digits, dots, hyphens and underscores, 63 at most, and begin with a letter or an underscore")
+		return failure.Advise(failure.Invalid(fmt.Errorf("invalid user name %q", args[0])),
+			"use at most 63 letters, digits, dots, hyphens and underscores, starting with a letter or an underscore")
 	}
 	return nil
 }
@@ -62,14 +63,14 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 	}
 	for _, issued := range w.Profile.Certificates.Issued {
 		if issued.Server && issued.User == user {
-			return failure.Invalid(fmt.Errorf("user %s is how the replicas know one another: choose another name", user))
+			return failure.Invalid(fmt.Errorf("user %s is reserved for authentication between replicas: choose another name", user))
 		}
 	}
 	paths := []string{filepath.Join(dir, "client."+user+".key"), filepath.Join(dir, "client."+user+".crt")}
 	for _, path := range paths {
 		if _, err := os.Lstat(path); err == nil {
-			return failure.Invalid(fmt.Errorf("%s already exists and is never overwritten: move it away, or "+
-				"name another --output-dir", path))
+			return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten: move it, or choose another --output-dir",
+				path))
 		}
 	}
 	client, trusted, err := session.CertificatesOf(w).IssueClient(ctx, user)
@@ -77,11 +78,12 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("make the directory of the certificate: %w", err)
+		return fmt.Errorf("create the output directory: %w", err)
 	}
 	ca := filepath.Join(dir, "ca.crt") // first, since there may be the one of another deployment
 	if existing, err := os.ReadFile(ca); err == nil && string(existing) != string(trusted) {
-		return failure.Invalid(fmt.Errorf("%s has other authorities in it and is never overwritten: name another --output-dir", ca))
+		return failure.Invalid(fmt.Errorf("%s already exists with different CA certificates and will not be overwritten: choose another "+
+			"--output-dir", ca))
 	} else if err != nil {
 		if err := createFileAs(ca, trusted, 0o644); err != nil {
 			return err
@@ -108,7 +110,7 @@ func (a certsCmd) openSecure(ctx context.Context) (*session.Clusters, error) {
 	w, err := a.session.Open(ctx)
 	if err == nil && !w.Topology.Secure() {
 		err = failure.Advise(failure.Invalid(fmt.Errorf("there are no certificates to check: spec.tls.mode in %s is %s", w.File,
-			w.Topology.Spec.TLS.Mode)), "name the topology of a database with certificates with -f")
+			w.Topology.Spec.TLS.Mode)), "use -f to select the topology file of a database with TLS enabled")
 	}
 	return w, err
 }
@@ -116,8 +118,8 @@ func (a certsCmd) openSecure(ctx context.Context) (*session.Clusters, error) {
 // issuesCertificates refuses deployments whose certificates others issue: they are not quorate's affair.
 func issuesCertificates(w *session.Clusters) error {
 	if !w.Topology.IssuesCertificates() {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s has quorate issue no certificates (spec.tls.mode is %s)", w.File,
-			w.Topology.Spec.TLS.Mode)), "use the tools that issued the certificates of this database")
+		return failure.Advise(failure.Invalid(fmt.Errorf("quorate does not issue the certificates for %s (spec.tls.mode is %s)", w.File,
+			w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
 	}
 	return nil
 }

@@ -19,11 +19,12 @@ func certsCheckCommand(a *app) *cobra.Command {
 	c := certsCmd{a}
 	return &cobra.Command{
 		Use:   "check",
-		Short: "Ask every replica for its certificate and check it for each name that others use",
-		Long: "check opens a TLS connection to every replica that runs, through the API servers, and checks the certificate that it\n" +
-			"shows: whether the replicas of all clusters trust it, whether it is valid now, and for every name under which others\n" +
-			"reach it. The certificate that ends first comes first. It also looks whether each region still has the key of the\n" +
-			"certificate authority, and whether that is the one that the replicas trust. The exit code is 1 where something is wrong.",
+		Short: "Verify the certificate that each replica serves",
+		Long: "Verify the certificate that each running replica serves.\n\n" +
+			"check opens a TLS connection to each replica through its API server. It verifies that the certificate is currently valid, " +
+			"is trusted by the replicas in all clusters, and covers every DNS name used to reach the replica. Certificates are listed " +
+			"in order of expiry. It also checks that each region still has the CA private key, and that the key belongs to the CA that " +
+			"the replicas trust.\n\nExits with code 1 if a check fails.",
 		Example: "  quorate certs check\n  quorate certs check --output json",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.check(cmd.Context()) },
@@ -58,17 +59,17 @@ func (a certsCmd) check(ctx context.Context) error {
 	}
 	err = errors.Join(err, unfit(w, wrong, urgent))
 	if unkept := session.CertificatesOf(w).Unkept(ctx); len(checked) > 0 && len(unkept) > 0 {
-		err = errors.Join(err, failure.Advise(fmt.Errorf("the key of the certificate authority is missing in %s",
-			strings.Join(unkept, ", ")), "run `quorate certs rotate`, which puts it back from another cluster; if no cluster has it, put "+
-			"it back from a backup, or replace the authority with `quorate certs rotate --ca`"))
+		err = errors.Join(err, failure.Advise(fmt.Errorf("the CA private key is missing in %s", strings.Join(unkept, ", ")),
+			"run `quorate certs rotate` to copy the key from another cluster; if no cluster has the key, restore it from a backup, or "+
+				"replace the CA with `quorate certs rotate --ca`"))
 	}
 	if missed := issuing.Missed(w.Topology, observed); len(missed) > 0 {
-		err = errors.Join(err, failure.Advise(fmt.Errorf("replicas that restart would not have their certificates: %s",
+		err = errors.Join(err, failure.Advise(fmt.Errorf("certificates are missing that replicas need in order to restart: %s",
 			strings.Join(missed, "; ")), "run `quorate apply`"))
 	}
 	if len(checked) == 0 {
-		err = errors.Join(err, failure.Advise(errors.New("no replica runs that could show a certificate"),
-			"run `quorate status`: it says why"))
+		err = errors.Join(err, failure.Advise(errors.New("no certificate was checked, because no replica is running"),
+			"run `quorate status` to see why the replicas are down"))
 	}
 	return errors.Join(err, session.Silence(observed))
 }
@@ -77,14 +78,15 @@ func (a certsCmd) check(ctx context.Context) error {
 func unfit(w *session.Clusters, wrong, urgent bool) error {
 	var err error
 	if wrong {
-		advice := "run `quorate plan`: it says which are issued anew"
+		advice := "run `quorate plan` to see which certificates will be reissued"
 		if !w.Topology.IssuesCertificates() {
-			advice = "have certificates issued that are valid for longer, and for these names too, if clients use them"
+			advice = "reissue the certificates with a later expiry date, and include the DNS names listed above if clients use them"
 		}
-		err = failure.Advise(errors.New("some certificates will not do, or could not be checked"), advice)
+		err = failure.Advise(errors.New("some certificates failed verification or could not be checked"), advice)
 	}
 	if urgent {
-		err = errors.Join(err, failure.Advise(errors.New("certificates end within 30 days, and newer ones wait to be handed on"),
+		err = errors.Join(err, failure.Advise(errors.New("some certificates expire within 30 days, and their renewed versions have not "+
+			"been distributed to the replicas"),
 			"run `quorate certs renew`"))
 	}
 	return err

@@ -17,12 +17,12 @@ func certsRenewCommand(a *app) *cobra.Command {
 	var how consent
 	cmd := &cobra.Command{
 		Use:   "renew",
-		Short: "Give the replicas the certificates that are due, and change nothing else",
-		Long: "renew is that part of `quorate apply` which is about certificates: it issues those that end soon, or hands on what\n" +
-			"cert-manager issued. It suits a job that runs by itself, such as the one that `quorate certs schedule` prints: where the\n" +
-			"clusters lack something else that the topology asks for, it is refused (exit code 12), so that an old file takes nothing\n" +
-			"back. No replica restarts, but for databases that read only as they start whom they trust: there a new authority\n" +
-			"restarts them, one at a time.",
+		Short: "Renew replica certificates that expire soon",
+		Long: "Renew the replica certificates that expire soon, or distribute the certificates that cert-manager has renewed.\n\n" +
+			"renew performs only the certificate steps of `quorate apply`, so it is suitable for unattended jobs such as the CronJob " +
+			"from `quorate certs schedule`. If the topology has other unapplied changes, renew exits with code 12, so that an outdated " +
+			"topology file cannot revert anything.\n\nReplicas are not restarted, unless the CA has changed and the database loads " +
+			"trusted CAs only at startup. In that case they restart one at a time.",
 		Example: "  quorate certs renew\n  quorate certs renew --auto-approve",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.renew(cmd.Context(), how) },
@@ -38,8 +38,8 @@ func (a certsCmd) renew(ctx context.Context, how consent) error {
 			return planned{}, err
 		}
 		if !w.Topology.MountsCertificates() {
-			return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("%s has quorate give the replicas no certificates (spec.tls.mode "+
-				"is %s)", w.File, w.Topology.Spec.TLS.Mode)), "use the tools that issued the certificates of this database")
+			return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("quorate does not manage the replica certificates for %s "+
+				"(spec.tls.mode is %s)", w.File, w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
 		}
 		return planned{w, observed, planner.BuildRenewal(w.Input(observed))}, nil
 	}})
@@ -50,14 +50,15 @@ func certsScheduleCommand(a *app) *cobra.Command {
 	var s scheduleOptions
 	cmd := &cobra.Command{
 		Use:   "schedule",
-		Short: "Print a CronJob that gives the replicas the certificates that are due",
-		Long: "schedule prints a ConfigMap with the topology, and a CronJob that runs `quorate certs renew`; no cluster is contacted.\n" +
-			"Apply them in one cluster, and again whenever the topology changes. The pod has no rights there: it works by a\n" +
-			"kubeconfig in a Secret, whose users need those that `quorate rbac --mode apply` prints. How to make the Secret stands in\n" +
-			"the output. A run that is refused or fails leaves a failed Job; `quorate certs check` fails 30 days before a certificate\n" +
-			"ends.",
-		Example: "  quorate certs schedule --cron @weekly --image registry.example.com/quorate:1 | kubectl --context use1 apply -f -",
-		Args:    noArguments,
+		Short: "Print a CronJob that renews certificates on a schedule",
+		Long: "Print a CronJob that runs `quorate certs renew`, and a ConfigMap with the topology. No cluster is contacted.\n\n" +
+			"Apply the output in one cluster, and re-apply it whenever the topology changes. The pod has no ServiceAccount token and " +
+			"uses a kubeconfig from a Secret; the output shows how to create that Secret. The kubeconfig's users need the permissions " +
+			"printed by `quorate rbac --mode apply`.\n\nA refused or failed renewal leaves a failed Job. `quorate certs check` starts " +
+			"to fail 30 days before a certificate expires.",
+		Example: "  quorate certs schedule --cron @weekly \\\n    --image registry.example.com/quorate:1 | kubectl --context use1 apply " +
+			"-f -",
+		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := multierror.Append(nil, s.check()).ErrorOrNil(); err != nil {
 				return failure.Invalid(err)
@@ -76,7 +77,7 @@ func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
 	}
 	switch {
 	case !read.Topology.MountsCertificates():
-		return failure.Invalid(fmt.Errorf("quorate gives the replicas of %s no certificates (spec.tls.mode is %s)",
+		return failure.Invalid(fmt.Errorf("quorate does not manage the replica certificates of deployment %s (spec.tls.mode is %s)",
 			read.Topology.Metadata.Name, read.Topology.Spec.TLS.Mode))
 	case read.Topology.Spec.Base != "":
 		return needsBase(read.Topology, "quorate certs renew")
@@ -87,11 +88,11 @@ func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
 		name: "certs", args: []any{"certs", "renew", "--auto-approve"},
 		files: map[string]any{"topology.yaml": string(regions.InUTF8(read.Data))},
 	}
-	return a.printSchedule(run, s, "Apply this in one cluster, and again whenever the topology changes.")
+	return a.printSchedule(run, s, "Apply these manifests in one cluster, and re-apply them whenever the topology changes.")
 }
 
 // needsBase refuses a topology with a base directory, since a ConfigMap cannot contain one.
 func needsBase(t *regions.Topology, command string) error {
-	return failure.Invalid(fmt.Errorf("the topology needs %s beside it, which a ConfigMap cannot contain: build an image of your own with "+
-		"both, and run `%s` in it", t.Spec.Base, command))
+	return failure.Invalid(fmt.Errorf("cannot generate a CronJob: the topology uses the directory %s (spec.base), which cannot be "+
+		"stored in a ConfigMap; build your own image with the topology and that directory, and run `%s` in it", t.Spec.Base, command))
 }

@@ -26,15 +26,16 @@ func certsRotateCommand(a *app) *cobra.Command {
 	var o rotateOptions
 	cmd := &cobra.Command{
 		Use:   "rotate",
-		Short: "Replace the certificates of all replicas, or the certificate authority",
-		Long: "rotate issues new certificates to all replicas, without a restart.\n\n" +
-			"With --ca it begins to replace the certificate authority (CA): the replicas trust the next one beside the present one.\n" +
-			"Then give every client a new certificate and ca.crt, with `quorate certs client`. With --finish the replicas get\n" +
-			"certificates of the next CA, and trust no other one: clients with former certificates are refused from then on. The\n" +
-			"replicas accept one another at every moment. If the database reads only when it starts which authorities it trusts,\n" +
-			"both commands restart the replicas, one at a time. An authority whose key is lost is replaced in the same way.\n\n" +
-			"The next CA is made by quorate, unless --ca-certificate and --ca-key name one of yours. It may be an intermediate one;\n" +
-			"its file then contains the certificates of its issuers too.",
+		Short: "Rotate the replica certificates or the CA",
+		Long: "Issue new certificates to all replicas, without restarting them.\n\n" +
+			"To rotate the certificate authority (CA), first run the command with --ca, so that the replicas trust both the current and " +
+			"the new CA. Next, give every client a new certificate and ca.crt with `quorate certs client`. Finally, run the command " +
+			"with --finish: the replicas get certificates from the new CA and stop trusting the previous CA, so clients with old " +
+			"certificates are rejected. Use the same procedure if the CA private key is lost.\n\n" +
+			"Replicas can connect to each other throughout the rotation. If the database loads trusted CAs only at startup, both --ca " +
+			"and --finish restart the replicas one at a time.\n\n" +
+			"quorate generates the new CA, unless you provide one with --ca-certificate and --ca-key. For an intermediate CA, the " +
+			"certificate file must include the chain of issuers.",
 		Example: "  quorate certs rotate\n" +
 			"  quorate certs rotate --ca\n" +
 			"  quorate certs rotate --ca --ca-certificate ca.crt --ca-key ca.key\n" +
@@ -42,10 +43,10 @@ func certsRotateCommand(a *app) *cobra.Command {
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.rotate(cmd.Context(), o) },
 	}
-	cmd.Flags().BoolVar(&o.authority, "ca", false, "begin to replace the certificate authority")
-	cmd.Flags().BoolVar(&o.finish, "finish", false, "end that, once every client has a new certificate")
-	cmd.Flags().StringVar(&o.certificate, "ca-certificate", "", "the `file` with the certificate of your own authority, as PEM")
-	cmd.Flags().StringVar(&o.key, "ca-key", "", "the `file` with its private key, as PEM without a password")
+	cmd.Flags().BoolVar(&o.authority, "ca", false, "start a CA rotation")
+	cmd.Flags().BoolVar(&o.finish, "finish", false, "finish a CA rotation, after every client has a new certificate")
+	cmd.Flags().StringVar(&o.certificate, "ca-certificate", "", "PEM `file` with the certificate of your own CA")
+	cmd.Flags().StringVar(&o.key, "ca-key", "", "PEM `file` with the unencrypted private key of your own CA")
 	changeFlags(cmd, &o.consent)
 	allowRemovalFlag(cmd, a)
 	gitOpsSuspendedFlag(cmd, a)
@@ -58,12 +59,12 @@ func certsRotateCommand(a *app) *cobra.Command {
 func (o rotateOptions) rotation() (planner.Rotation, error) {
 	switch {
 	case o.authority && o.finish:
-		return "", failure.Advise(failure.Invalid(errors.New("--ca begins what --finish ends, so only one can be given")),
-			"after --ca give every client a new certificate, then run `quorate certs rotate --finish`")
+		return "", failure.Advise(failure.Invalid(errors.New("--ca and --finish cannot be used together")),
+			"run `quorate certs rotate --ca`, give every client a new certificate, then run `quorate certs rotate --finish`")
 	case (o.certificate == "") != (o.key == ""):
-		return "", failure.Invalid(errors.New("--ca-certificate and --ca-key belong together: give both or none"))
+		return "", failure.Invalid(errors.New("--ca-certificate and --ca-key must be used together"))
 	case o.certificate != "" && !o.authority:
-		return "", failure.Invalid(errors.New("--ca-certificate and --ca-key are for the next certificate authority: add --ca"))
+		return "", failure.Invalid(errors.New("--ca-certificate and --ca-key require --ca"))
 	case o.authority:
 		return planner.RotateAuthority, nil
 	case o.finish:
@@ -79,15 +80,15 @@ func (o rotateOptions) next() (*certificates.CA, error) {
 	}
 	certificate, err := os.ReadFile(o.certificate)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("read the certificate of your authority: %w", err))
+		return nil, failure.Invalid(fmt.Errorf("read the CA certificate: %w", err))
 	}
 	key, err := os.ReadFile(o.key)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("read the key of your authority: %w", err))
+		return nil, failure.Invalid(fmt.Errorf("read the CA private key: %w", err))
 	}
 	ca, err := certificates.ReadCA(certificate, key)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("%s and %s cannot be used as a certificate authority: %w", o.certificate, o.key, err))
+		return nil, failure.Invalid(fmt.Errorf("cannot use %s and %s as a CA: %w", o.certificate, o.key, err))
 	}
 	return ca, nil
 }

@@ -52,9 +52,9 @@ type consent struct {
 
 // changeFlags are the flags of every command that changes clusters.
 func changeFlags(cmd *cobra.Command, c *consent) {
-	c.instead = "pass --auto-approve, or --dry-run to see the plan"
-	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "show the plan, and change nothing")
-	cmd.Flags().BoolVar(&c.approved, "auto-approve", false, "run without asking")
+	c.instead = "pass --auto-approve to skip the prompt, or --dry-run to only show the plan"
+	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "show the plan without changing anything")
+	cmd.Flags().BoolVar(&c.approved, "auto-approve", false, "skip the approval prompt")
 	cmd.Flags().String("notify-command", "", "`program` to run when user action is needed and on exit; for a webhook, set "+
 		"QUORATE_NOTIFY_URL")
 	reportFlag(cmd)
@@ -66,7 +66,7 @@ func dryRunShows(cmd *cobra.Command, usage string) { cmd.Flags().Lookup("dry-run
 // change returns when the run has ended, or says why there was none.
 func (a *app) change(ctx context.Context, c change) error {
 	if !c.approved && !c.dryRun && !a.inTerminal {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s asks for approval, but standard input is not a terminal",
+		return failure.Advise(failure.Invalid(fmt.Errorf("%s requires approval, but standard input is not a terminal",
 			strings.TrimPrefix(a.session.Command, "quorate "))), c.instead)
 	}
 	a.session.Given.PromptsForRemoval = !c.approved && !c.dryRun
@@ -137,9 +137,9 @@ func (a *app) mayRun(ctx context.Context, c change, p planned) error {
 // approval prompts before a plan runs: for each excluded region, for each cluster under scale-in protection, and for the plan itself.
 func (a *app) approval(ctx context.Context, c change, plan *planner.Plan) error {
 	for _, region := range plan.Without {
-		view.Lines(a.err, a.narrationStyle(), fmt.Sprintf("Nothing keeps another run, one that reaches %s alone, from changing the "+
-			"deployment there at the same time.", region))
-		if err := a.askFor(ctx, fmt.Sprintf("To go on without %s, type its name: ", region), region); err != nil {
+		view.Lines(a.err, a.narrationStyle(), fmt.Sprintf("Region %s will be excluded from the deployment lock. Another run that can "+
+			"reach only that region could change the deployment there at the same time.", region))
+		if err := a.askFor(ctx, fmt.Sprintf("To continue without region %s, type its name: ", region), region); err != nil {
 			return err
 		}
 	}
@@ -153,7 +153,7 @@ func (a *app) approval(ctx context.Context, c change, plan *planner.Plan) error 
 	if c.named {
 		wanted = plan.Deployment
 	}
-	return a.askFor(ctx, cmp.Or(c.question, "Run this plan? Only 'yes' runs it: "), wanted)
+	return a.askFor(ctx, cmp.Or(c.question, "Apply this plan? Only 'yes' is accepted: "), wanted)
 }
 
 // confirmRemoval prompts for the name of each protected cluster that the command line does not name.

@@ -9,5 +9,5 @@ import (
 
 // noSuchCluster returns the error for a flag with a cluster that the topology does not have.
 func noSuchCluster(flag, name string, d *session.Deployment) error {
-	return fmt.Errorf("%s %s: %s has no cluster of that name, only %s", flag, name, d.File, strings.Join(d.Names(), ", "))
+	return fmt.Errorf("%s %s: cluster not found in %s; available clusters: %s", flag, name, d.File, strings.Join(d.Names(), ", "))
 }

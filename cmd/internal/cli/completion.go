@@ -15,10 +15,10 @@ import (
 func completionCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish|powershell",
-		Short: "Print the script that completes quorate's commands in a shell",
-		Long: "completion prints a script for one shell. It completes commands, flags and their values, and the\n" +
-			"names of regions and clusters, which it reads from the topology that -f names. Load it once to try\n" +
-			"it, or put it where the shell looks for such scripts. The one for bash needs the package bash-completion.",
+		Short: "Print a shell completion script",
+		Long: "Print the completion script for a shell.\n\nThe script completes commands, flags and flag values, including the region " +
+			"and cluster names in the topology file (-f). Source it for the current session, or install it in your shell's completion " +
+			"directory. Bash requires the bash-completion package.",
 		Example: "  source <(quorate completion bash)\n" +
 			"  quorate completion bash > /etc/bash_completion.d/quorate\n" +
 			"  quorate completion zsh > \"${fpath[1]}/_quorate\"\n" +
@@ -42,10 +42,10 @@ func oneShell(cmd *cobra.Command, args []string) error {
 	known := strings.Join(shells(), ", ")
 	switch {
 	case len(args) != 1:
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s takes the name of one shell, got %d", cmd.CommandPath(), len(args))),
-			"name one of "+known)
+		return failure.Advise(failure.Invalid(fmt.Errorf("%s expects one shell name, got %d arguments", cmd.CommandPath(), len(args))),
+			"specify one of: "+known)
 	case !slices.Contains(shells(), args[0]):
-		return failure.Advise(failure.Invalid(fmt.Errorf("quorate has no completion for the shell %q", args[0])), "name one of "+known)
+		return failure.Advise(failure.Invalid(fmt.Errorf("unsupported shell %q", args[0])), "specify one of: "+known)
 	}
 	return nil
 }

@@ -27,19 +27,19 @@ func credentialsCommand(a *app) *cobra.Command {
 	var revoke string
 	cmd := &cobra.Command{
 		Use:   "credentials",
-		Short: "Give the name server inside each cluster the tokens with which it watches the other clusters",
-		Long: "The name server inside each cluster needs a token for every other cluster. credentials issues those that are\n" +
-			"missing or past half of their lifetime. `quorate apply` does the same; use this command if you apply the\n" +
-			"overlays by other means, or on a schedule. Each token goes from one API server straight into a Secret of\n" +
-			"another cluster; none is printed or kept here. The command takes no lock, and may run beside any other.\n\n" +
-			"If a token may have leaked, --revoke ends all tokens of the cluster that had it, in every other cluster. The same\n" +
-			"command without --revoke then issues new ones.",
+		Short: "Issue or revoke the API tokens of the in-cluster DNS servers",
+		Long: "Issue the ServiceAccount tokens that each in-cluster DNS server uses to watch the other clusters.\n\n" +
+			"The command issues tokens that are missing or past half of their lifetime. `quorate apply` does this too; use this command " +
+			"if you apply the overlays with another tool, or run it on a schedule. Each token is copied directly from one API server " +
+			"into a Secret in another cluster, and is never printed or stored locally. The command does not take the deployment lock, " +
+			"so it can run alongside any other command.\n\nIf a token may have leaked, use --revoke to revoke all tokens held by that " +
+			"cluster's DNS server. Then run the command without --revoke to issue new tokens.",
 		Example: "  quorate dns credentials\n  quorate dns credentials --all --output json\n  quorate dns credentials --revoke use1",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsCredentials(cmd.Context(), all, revoke) },
 	}
-	cmd.Flags().StringVar(&revoke, "revoke", "", "end the tokens of the name server of this `cluster` in all others")
-	cmd.Flags().BoolVar(&all, "all", false, "issue every token again, even if it is not due")
+	cmd.Flags().StringVar(&revoke, "revoke", "", "revoke the tokens that the DNS server in this `cluster` holds for all other clusters")
+	cmd.Flags().BoolVar(&all, "all", false, "reissue all tokens, including those not due for renewal")
 	dryRunFlag(cmd, a)
 	cmd.MarkFlagsMutuallyExclusive("all", "revoke")
 	return cmd
@@ -54,7 +54,7 @@ func (a credentialsCmd) dnsCredentials(ctx context.Context, all bool, revoke str
 	case err != nil:
 		return err
 	case w.Topology.NameServerInCluster() == nil:
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s does not run a name server inside the clusters", w.File)),
+		return failure.Advise(failure.Invalid(fmt.Errorf("%s does not configure in-cluster DNS servers", w.File)),
 			session.SetInCluster)
 	case revoke != "":
 		return a.revoke(ctx, w, revoke)
@@ -78,7 +78,7 @@ func (a credentialsCmd) dnsCredentials(ctx context.Context, all bool, revoke str
 	}
 	granted, issueErr := w.IssueAll(ctx, due)
 	err = a.showCredentials(credentialsView(w, states, granted))
-	return errors.Join(err, advise(issueErr, "fix each problem above, then run the same command again"), unlooked(states),
+	return errors.Join(err, advise(issueErr, "fix the problems listed above, then re-run the command"), unlooked(states),
 		session.Silence(observed))
 }
 
@@ -106,8 +106,8 @@ func unlooked(states []regions.ClusterState) error {
 	var problems *multierror.Error
 	for _, s := range states {
 		if slices.Contains(s.NotLooked, regions.NotLookedCredentials) {
-			problems = multierror.Append(problems, fmt.Errorf("cluster %s: %s cannot be read: the user of this kubeconfig context needs "+
-				"the right to get and patch that Secret", s.Cluster, regions.NotLookedCredentials))
+			problems = multierror.Append(problems, fmt.Errorf("cluster %s: cannot read %s: the kubeconfig user needs permission to get "+
+				"and patch that Secret", s.Cluster, regions.NotLookedCredentials))
 		}
 	}
 	return problems.ErrorOrNil()
@@ -125,7 +125,7 @@ func shared(states []regions.ClusterState) []regions.ClusterState {
 		nameServer.Credentials = slices.Clone(nameServer.Credentials)
 		for j, c := range nameServer.Credentials {
 			if c.Due == "" && c.Own == "" && !c.Extra {
-				nameServer.Credentials[j].Due = "its token is of the ServiceAccount that all clusters share"
+				nameServer.Credentials[j].Due = "its token belongs to the ServiceAccount shared by all clusters"
 			}
 		}
 		out[i].Authority = &nameServer

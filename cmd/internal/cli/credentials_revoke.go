@@ -18,7 +18,7 @@ import (
 // revoke ends the credentials of one cluster in all others, and gives new ones to the clusters that shared an account with it.
 func (a credentialsCmd) revoke(ctx context.Context, w *session.Clusters, cluster string) error {
 	if !slices.Contains(w.Names(), cluster) {
-		return failure.Advise(failure.Invalid(noSuchCluster("--revoke", cluster, w.Deployment)), "name one of these clusters")
+		return failure.Advise(failure.Invalid(noSuchCluster("--revoke", cluster, w.Deployment)), "specify one of the available clusters")
 	}
 	observed, err := w.Observe(ctx, false)
 	if err != nil {
@@ -58,8 +58,9 @@ func (a credentialsCmd) revoke(ctx context.Context, w *session.Clusters, cluster
 		}
 	}
 	err = a.showCredentials(credentials)
-	again := "run the same command again until it has reached every cluster; what has ended stays so"
-	return errors.Join(err, advise(problems.ErrorOrNil(), again), advise(issueErr, "to issue what is missing: quorate dns credentials"),
+	again := "re-run the command until it succeeds in every cluster; tokens that were already revoked stay revoked"
+	return errors.Join(err, advise(problems.ErrorOrNil(), again), advise(issueErr, "run `quorate dns credentials` to issue the missing "+
+		"tokens"),
 		advise(session.Silence(observed), again))
 }
 

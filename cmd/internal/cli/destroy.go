@@ -20,20 +20,21 @@ func destroyCommand(a *app) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "destroy",
-		Short: "Take a deployment out of its clusters, with or without its data",
-		Long: "destroy ends the replicas in all clusters and deletes what quorate made there. The volumes stay, and so do the record\n" +
-			"and the certificates: the next `quorate apply` brings the same database back.\n\n" +
-			"With --delete-data NAME, the name of the deployment, all of that goes too, with the disks that `quorate volumes` lists,\n" +
-			"and the namespaces that quorate made, where nothing else is in them. Only a backup brings that data back.\n\n" +
-			"An entry in the clusters' own DNS, records in your own DNS server, and rights that you granted stay: see `quorate dns stub\n" +
-			"--remove` and the guide \"Upgrade or remove quorate\". After an interruption or a crash run the same command again.",
+		Short: "Uninstall the database, and optionally delete its data",
+		Long: "Uninstall the database from all clusters.\n\ndestroy terminates the replicas and deletes the objects that quorate " +
+			"created. By default it keeps the PVCs, the state ConfigMap and the certificates, so the next `quorate apply` restores the " +
+			"same database.\n\nWith --delete-data NAME (the name of the deployment), destroy also deletes those objects, the retained " +
+			"PVCs listed by `quorate volumes`, and namespaces that quorate created and that contain nothing else. The data can then be " +
+			"recovered only from a backup.\n\ndestroy does not remove the stub domain from the cluster DNS (use `quorate dns stub " +
+			"--remove`), records on your own DNS server, or RBAC permissions that you granted. See docs/guides/uninstalling.md. After " +
+			"an interruption or crash, re-run the command to resume.",
 		Example: "  quorate destroy\n  quorate destroy --delete-data bank --auto-approve",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return c.destroy(cmd.Context(), data, cmd.Flags().Changed("delete-data"), how)
 		},
 	}
-	cmd.Flags().StringVar(&data, "delete-data", "", "delete the data too: of the deployment of this `NAME`")
+	cmd.Flags().StringVar(&data, "delete-data", "", "also delete all data permanently; `NAME` must be the name of the deployment")
 	changeFlags(cmd, &how)
 	rebuiltFlag(cmd, a)
 	return cmd
@@ -42,14 +43,15 @@ func destroyCommand(a *app) *cobra.Command {
 func (a destroyCmd) destroy(ctx context.Context, name string, data bool, how consent) error {
 	var w *session.Clusters
 	err := a.change(ctx, change{
-		consent: how, question: "This ends the database. To go on, type its name: ", named: true,
+		consent: how, question: "This uninstalls the database. To confirm, type the deployment name: ", named: true,
 		plan: func(ctx context.Context) (p planned, err error) {
 			if w, p.observed, err = a.session.Look(ctx, false, session.AsWritten); err != nil {
 				return p, err
 			}
 			if deployment := w.Topology.Metadata.Name; data && name != deployment {
-				return p, failure.Advise(failure.Invalid(fmt.Errorf("--delete-data %q: %s describes deployment %s; nothing was changed",
-					name, w.File, deployment)), "give the name of the deployment whose data is to go, or leave the flag out to keep it")
+				return p, failure.Advise(failure.Invalid(fmt.Errorf("--delete-data %q does not match deployment %s in %s; nothing was "+
+					"changed", name, deployment, w.File)), "pass the name of the deployment to delete its data, or omit --delete-data "+
+					"to keep the data")
 			}
 			if !how.dryRun {
 				if p.observed, err = session.OutwaitDestroy(ctx, w, p.observed); err != nil {

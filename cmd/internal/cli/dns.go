@@ -22,15 +22,16 @@ func dnsCommand(a *app) *cobra.Command {
 	c := recordsCmd{a}
 	records := &cobra.Command{
 		Use:   "records",
-		Short: "Print the DNS records for the pods that run now",
-		Long: "records reads the EndpointSlices of every cluster and prints what a name server would answer now: a name for\n" +
-			"every replica, cluster and region, the seeds, and SRV records for discovery. It serves nothing and changes\n" +
-			"nothing. If a cluster does not answer, its records are missing, and the command exits 17.",
+		Short: "Print the DNS records of the running pods",
+		Long: "Print the DNS records that the deployment's DNS server would serve now.\n\n" +
+			"The records are derived from the EndpointSlices in every cluster: one name for each replica, cluster and region, the seed " +
+			"DNS names (join addresses), and SRV records for discovery. The command is read-only. If a cluster is unreachable, its " +
+			"records are omitted and the exit code is 17.",
 		Example: "  quorate dns records\n  quorate dns records --output json",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsRecords(cmd.Context()) },
 	}
-	return groupCommand("dns", "Names of the replicas: print them, serve them, write them into your own name servers, check them",
+	return groupCommand("dns", "Serve, publish and verify cross-cluster DNS records",
 		records, dnsPlanCommand(a), dnsApplyCommand(a), dnsSyncCommand(a), serveCommand(a), verifyCommand(a), credentialsCommand(a),
 		stubCommand(a))
 }

@@ -22,17 +22,18 @@ func dnsApplyCommand(a *app) *cobra.Command {
 	var o dns.Options
 	cmd := &cobra.Command{
 		Use:   "apply",
-		Short: "Update the zones of your name servers once, to match the pods that run now",
-		Long: "apply shows the same as `quorate dns plan`, asks for approval on a terminal (elsewhere pass --auto-approve), and\n" +
-			"changes the zones. If someone else changes a name meanwhile, that name is left alone and reported, and the command\n" +
-			"exits 1. After approval it looks again; if the changes would no longer be the ones you saw, it changes nothing and\n" +
-			"exits 1. If too many names of a cluster would be deleted at once, it changes nothing and exits 12. If a cluster does\n" +
-			"not answer, its records stay as they are, the others are updated, and the command exits 17.",
+		Short: "Update the records on your own DNS servers once",
+		Long: "Update the zones on your own DNS servers (RFC 2136) to match the running pods.\n\n" +
+			"The command shows the same changes as `quorate dns plan`, prompts for approval, and applies them. Without a terminal, pass " +
+			"--auto-approve. After approval it plans again; if the changes differ from those you approved, it writes nothing and exits " +
+			"with code 1.\n\nA DNS name that another writer modifies concurrently is skipped and reported (exit code 1). If too many " +
+			"names of one cluster would be deleted, nothing is written (exit code 12). If a cluster is unreachable, its records are " +
+			"left unchanged and the other records are updated (exit code 17).",
 		Example: "  quorate dns apply\n  quorate dns apply --auto-approve --output json",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsApply(cmd.Context(), o, approved) },
 	}
-	cmd.Flags().BoolVar(&approved, "auto-approve", false, "change without asking")
+	cmd.Flags().BoolVar(&approved, "auto-approve", false, "skip the approval prompt")
 	zoneFlags(cmd, &o)
 	dryRunFlag(cmd, a)
 	return cmd
@@ -43,8 +44,8 @@ func (a publishCmd) dnsApply(ctx context.Context, o dns.Options, approved bool) 
 		return a.dnsPlan(ctx, o, false)
 	}
 	if !approved && !a.inTerminal {
-		return failure.Advise(failure.Invalid(errors.New("dns apply asks for approval, but standard input is not a terminal")),
-			"read the output of `quorate dns plan`, then pass --auto-approve")
+		return failure.Advise(failure.Invalid(errors.New("dns apply requires approval, but standard input is not a terminal")),
+			"review `quorate dns plan`, then pass --auto-approve")
 	}
 	p, err := a.publication(ctx, o)
 	if err != nil {
@@ -74,7 +75,7 @@ func (a publishCmd) dnsApply(ctx context.Context, o dns.Options, approved bool) 
 
 // approve asks whether to do what was shown, and then looks again: by the time of the answer, an address may belong to another pod.
 func (a publishCmd) approve(ctx context.Context, shown *publication, o dns.Options) (*publication, error) {
-	if err := a.ask(ctx, "Change these zones? Only 'yes' changes them: "); err != nil {
+	if err := a.ask(ctx, "Update these DNS zones? Only 'yes' is accepted: "); err != nil {
 		return nil, err
 	}
 	now, err := publicationNow(ctx, shown.w, shown.targets, o)
@@ -82,8 +83,8 @@ func (a publishCmd) approve(ctx context.Context, shown *publication, o dns.Optio
 		return nil, err
 	}
 	if !now.changesAs(shown) {
-		return nil, failure.Advise(errors.New("the clusters or the zones have changed since the changes above were shown; nothing was "+
-			"written"), "run the same command again to see the new changes")
+		return nil, failure.Advise(errors.New("the clusters or DNS zones changed after the plan was shown; no DNS record was written"),
+			"re-run the command to review the new plan")
 	}
 	return now, nil
 }
@@ -117,8 +118,8 @@ func (a publishCmd) applyZones(ctx context.Context, p *publication) (failed, err
 		view.NameResults(a.out, a.style(), results)
 	}
 	if wrong > 0 {
-		failed = failure.Advise(fmt.Errorf("%d of %d names were not changed; the reasons are above", wrong, len(results)),
-			"fix these problems, then run the same command again")
+		failed = failure.Advise(fmt.Errorf("failed to update %d of %d DNS names; see the errors above", wrong, len(results)),
+			"fix these problems, then re-run the command")
 	}
 	return failed, err
 }
@@ -133,9 +134,9 @@ func (p *publication) obstructed() error {
 	case 0:
 		return nil
 	case 1:
-		return failure.Advise(errors.New("one name cannot be published; the reason is above"),
-			"remove what stands in its way; or pass --take-over NAME to overwrite it")
+		return failure.Advise(errors.New("1 DNS name cannot be published; see the conflict above"),
+			"remove the conflicting records, or pass --overwrite NAME to replace them")
 	}
-	return failure.Advise(fmt.Errorf("%d names cannot be published; the reasons are above", n),
-		"remove what stands in their way; or pass --take-over NAME for each name, to overwrite it")
+	return failure.Advise(fmt.Errorf("%d DNS names cannot be published; see the conflicts above", n),
+		"remove the conflicting records, or pass --overwrite NAME for each DNS name to replace them")
 }

@@ -31,7 +31,8 @@ func (a serveCmd) dnsServeInCluster(ctx context.Context, o inClusterOptions) err
 		return err
 	}
 	if err := o.check(t, a.log); err != nil {
-		return failure.Advise(failure.Invalid(err), "correct the flags: `quorate dns serve --manifests` prints the right ones")
+		return failure.Advise(failure.Invalid(err), "fix the flags; `quorate dns serve --manifests` prints a Deployment with the "+
+			"correct flags")
 	}
 	if o.listen == "" {
 		o.listen = fmt.Sprintf("127.0.0.1:%d", regions.NameServerPort)
@@ -63,8 +64,8 @@ func (a *app) declareInside(ctx context.Context) (*regions.Topology, error) {
 		return nil, err
 	}
 	for _, p := range read.Problems.Errors() {
-		a.log.Warn("this version of quorate does not know a field of the topology and ignores it; the image is older than the quorate "+
-			"that rendered the overlay", "problem", p.String())
+		a.log.Warn("ignoring an unknown topology field; this image is older than the quorate version that rendered the overlay",
+			"problem", p.String())
 	}
 	return read.Topology, nil
 }
@@ -73,7 +74,7 @@ func (a *app) declareInside(ctx context.Context) (*regions.Topology, error) {
 // which may still start again, lacks the flags for their Services: it logs that, and serves the other pools.
 func (o inClusterOptions) check(t *regions.Topology, log *slog.Logger) error {
 	if _, ok := t.ClusterByName(o.cluster); !ok {
-		return fmt.Errorf("--in-cluster %s: the topology has no cluster of that name", o.cluster)
+		return fmt.Errorf("--in-cluster %s: cluster not found in the topology", o.cluster)
 	}
 	var errs []error
 	watched := false
@@ -83,15 +84,15 @@ func (o inClusterOptions) check(t *regions.Topology, log *slog.Logger) error {
 				watched = true
 				continue
 			}
-			errs = append(errs, fmt.Errorf("cluster %s: the governing Service of pool %s is not known: name it with --service %s=SERVICE",
-				c.Name, pool.Name, pool.Name))
+			errs = append(errs, fmt.Errorf("cluster %s: the governing Service of pool %s is not set: pass --service %s=SERVICE", c.Name,
+				pool.Name, pool.Name))
 		}
 	}
 	if !watched {
 		return errors.Join(errs...)
 	}
 	for _, err := range errs {
-		log.Warn("the pods of a pool cannot be watched, so their names are answered with SERVFAIL", "error", err)
+		log.Warn("cannot watch the pods of a pool; queries for their DNS names return SERVFAIL", "error", err)
 	}
 	return nil
 }

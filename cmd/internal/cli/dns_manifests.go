@@ -23,21 +23,21 @@ func (a serveCmd) dnsManifests(ctx context.Context, cluster string) error {
 		return err
 	}
 	if d.Topology.NameServerInCluster() == nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s does not run a name server inside its clusters", d.File)),
+		return failure.Advise(failure.Invalid(fmt.Errorf("%s does not configure in-cluster DNS servers", d.File)),
 			"set spec.dns.publish.serve.inCluster in the topology")
 	}
 	overlays := d.Rendering.Overlays
 	if cluster != "" {
 		overlays = slices.DeleteFunc(slices.Clone(overlays), func(o kustomize.Overlay) bool { return o.Cluster != cluster })
 		if len(overlays) == 0 {
-			return failure.Advise(failure.Invalid(noSuchCluster("--cluster", cluster, d)), "name one of these clusters")
+			return failure.Advise(failure.Invalid(noSuchCluster("--cluster", cluster, d)), "specify one of the available clusters")
 		}
 	}
 	var out bytes.Buffer // so that nothing is printed if this fails halfway
 	for i, overlay := range overlays {
 		yaml, err := build.Build(d.Rendering.Files, overlay.NameServerDir())
 		if err != nil {
-			return fmt.Errorf("build the name server of %s: %w", overlay.Cluster, err)
+			return fmt.Errorf("build the DNS server manifests for cluster %s: %w", overlay.Cluster, err)
 		}
 		if i > 0 {
 			out.WriteString("---\n")

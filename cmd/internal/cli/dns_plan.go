@@ -28,27 +28,28 @@ func dnsPlanCommand(a *app) *cobra.Command {
 	var o dns.Options
 	cmd := &cobra.Command{
 		Use:   "plan",
-		Short: "Show what would change in the zones of your name servers",
-		Long: "plan reads the clusters and the zones of every rfc2136 publisher of the topology. It prints what would be created,\n" +
-			"updated and deleted, which names cannot be written, and what someone else has changed. It changes nothing.\n" +
-			"The exit code is that of `quorate dns apply`: 17 if a cluster does not answer (its records stay as they are),\n" +
-			"12 if deletes are refused, 1 if a zone cannot be read or a name cannot be published.",
-		Example: "  quorate dns plan\n  quorate dns plan --detailed-exitcode --output json  # 0: nothing to do, 2: changes",
+		Short: "Show pending record changes on your own DNS servers",
+		Long: "Show the changes that `quorate dns apply` would make on your own DNS servers.\n\n" +
+			"The command reads the clusters and the zones of every rfc2136 publisher in the topology. It lists the records to create, " +
+			"update and delete, the DNS names that cannot be published, and the records modified outside quorate. It changes nothing.\n" +
+			"\nExit codes match `quorate dns apply`: 1 if a zone cannot be read or a name cannot be published, 12 if too many names " +
+			"would be deleted, and 17 if a cluster is unreachable (its records are left unchanged).",
+		Example: "  quorate dns plan\n\n  # Exit with code 2 if there are changes\n  quorate dns plan --detailed-exitcode --output json",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsPlan(cmd.Context(), o, detailed) },
 	}
-	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit 2 if there are changes, 0 if there are none")
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 2 if there are changes, and 0 if there are none")
 	zoneFlags(cmd, &o)
 	return cmd
 }
 
 // zoneFlags adds the flags that plan and apply have in common.
 func zoneFlags(cmd *cobra.Command, o *dns.Options) {
-	cmd.Flags().BoolVar(&o.LiftDeleteCap, "allow-deletes", false, fmt.Sprintf("allow the deletion of more than %d %% of the names of a "+
-		"cluster", dns.DeleteCapPercent))
-	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite the records that someone else has at this `name` (repeatable)")
-	cmd.Flags().StringArrayVar(&o.Forget, "prune", nil, "delete the names of this `place`: a region, cluster or pool that was removed "+
-		"from the topology, or a former zone (repeatable)")
+	cmd.Flags().BoolVar(&o.LiftDeleteCap, "allow-deletes", false, fmt.Sprintf("allow deleting more than %d%% of a cluster's DNS names",
+		dns.DeleteCapPercent))
+	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite records at this DNS `name` that quorate does not own (repeatable)")
+	cmd.Flags().StringArrayVar(&o.Forget, "prune", nil, "delete the records of a region, cluster, pool or DNS zone with this `name` "+
+		"that is no longer in the topology (repeatable)")
 }
 
 // publication is what would change in the zones, together with what it was made from.
@@ -101,8 +102,9 @@ func checkForgotten(t *regions.Topology, places []string) error {
 	has := append(dns.WantedOf(t, nil, nil, nil).Places, dns.Canonical(t.Spec.DNS.Zone))
 	for _, place := range places {
 		if slices.Contains(has, place) || slices.Contains(has, dns.Canonical(place)) {
-			return failure.Advise(failure.Invalid(fmt.Errorf("--forget %s: it is still in the topology, so its names are needed", place)),
-				"remove it from the topology first, or remove the flag")
+			return failure.Advise(failure.Invalid(fmt.Errorf("--prune %s: cannot delete its DNS records, because it is still in the "+
+				"topology", place)),
+				"remove it from the topology first, or omit --prune")
 		}
 	}
 	return nil
@@ -128,8 +130,8 @@ func checkTakenOver(targets []sync.Target, w dns.Wanted, names []string) error {
 	if len(strange) == 0 {
 		return nil
 	}
-	return failure.Advise(failure.Invalid(fmt.Errorf("--take-over %s: the deployment does not write that name",
-		strings.Join(strange, ", "))), "copy the name from the output of `quorate dns plan`, which lists the names that cannot be written")
+	return failure.Advise(failure.Invalid(fmt.Errorf("--overwrite %s: not a DNS name that this deployment publishes",
+		strings.Join(strange, ", "))), "copy the name from the conflicts listed by `quorate dns plan`")
 }
 
 // publicationNow looks at clusters and zones as they are now.
@@ -174,8 +176,8 @@ func (a *app) readyToPublish(ctx context.Context, attempts int) (*session.Cluste
 	}
 	if len(targets) == 0 {
 		return nil, nil, failure.Advise(
-			failure.Invalid(fmt.Errorf("%s names no name server to update", w.File)),
-			"write spec.dns.publish: [{rfc2136: {…}}]; if you have no such server, `quorate dns serve` answers for the zone itself")
+			failure.Invalid(fmt.Errorf("%s does not configure a DNS server to update (no rfc2136 publisher)", w.File)),
+			"set spec.dns.publish: [{rfc2136: {…}}]; if you have no DNS server of your own, use `quorate dns serve` instead")
 	}
 	return w, targets, nil
 }
@@ -246,13 +248,14 @@ func (p *publication) trouble() error {
 	}
 	if len(refused) > 0 {
 		return failure.Advise(failure.Unsafe(shown{
-			errors.Join(append(refused, failed...)...), "too many names would be deleted, so the deletes are refused; see the zones above",
-		}), "check that the topology and the clusters are the right ones; if they are, pass --allow-deletes")
+			errors.Join(append(refused, failed...)...), "refusing to delete DNS records: too many names would be deleted at once; see " +
+				"the zones above",
+		}), "check that you are using the correct topology file and clusters; if so, pass --allow-deletes")
 	}
 	if len(failed) > 0 {
 		return failure.Advise(shown{
-			errors.Join(failed...), "not every zone could be read or planned; the reasons are above",
-		}, "fix these problems, then run the same command again")
+			errors.Join(failed...), "failed to read or plan some DNS zones; see the errors above",
+		}, "fix these problems, then re-run the command")
 	}
 	return session.SilenceShown(p.observed)
 }

@@ -32,31 +32,30 @@ func serveCommand(a *app) *cobra.Command {
 	var o serveOptions
 	cmd := &cobra.Command{
 		Use:   "serve",
-		Short: "Answer DNS questions for the zone, and follow the pods of all clusters",
-		Long: "serve is an authoritative name server for the deployment's zone, over UDP and TCP. It watches the EndpointSlices\n" +
-			"of all clusters. If a cluster cannot be reached, its last known records stay; if it was never read, its names are\n" +
-			"answered with SERVFAIL, never with NXDOMAIN. The server runs until it is interrupted.\n" +
-			"\n" +
-			"With --in-cluster it is the name server inside one cluster, as spec.dns.publish.serve.inCluster installs it. It\n" +
-			"watches that cluster with its pod's ServiceAccount, and the others with the credentials that `quorate apply`\n" +
-			"issues. It needs only EndpointSlices and the deployment's record. With --manifests it serves nothing and\n" +
-			"prints the objects of that name server, as they are in the overlays.",
+		Short: "Run an authoritative DNS server for the deployment's zone",
+		Long: "Run an authoritative DNS server for the deployment's zone, over UDP and TCP, until interrupted.\n\n" +
+			"The server watches the EndpointSlices in all clusters. If a cluster becomes unreachable, the server keeps serving its last " +
+			"known records. If a cluster has never been read, queries for its names return SERVFAIL, never NXDOMAIN.\n\n" +
+			"With --in-cluster, the command runs as the in-cluster DNS server that spec.dns.publish.serve.inCluster installs. It " +
+			"watches the local cluster with the pod's ServiceAccount, and the other clusters with tokens issued by `quorate apply`. It " +
+			"needs access only to EndpointSlices and the state ConfigMap.\n\n" +
+			"With --manifests, the command prints the manifests of the in-cluster DNS server, as they appear in the overlays, and exits.",
 		Example: "  quorate dns serve\n  quorate dns serve --listen 127.0.0.1:5300\n  quorate dns serve --manifests --cluster use1",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.serve(cmd, o) },
 	}
 	flags := cmd.Flags()
 	in := &o.inCluster
-	flags.StringVar(&in.listen, "listen", "", fmt.Sprintf("`host:port` to answer on (default: spec.dns.publish.serve.listen; "+
+	flags.StringVar(&in.listen, "listen", "", fmt.Sprintf("`host:port` to listen on (default: spec.dns.publish.serve.listen, or "+
 		"127.0.0.1:%d with --in-cluster)", regions.NameServerPort))
-	flags.StringVar(&in.cluster, "in-cluster", "", "run as the name server inside this `cluster`")
+	flags.StringVar(&in.cluster, "in-cluster", "", "run as the in-cluster DNS server of this `cluster`")
 	flags.StringVar(&in.credentials, "credentials", regions.CredentialsDir,
-		"with --in-cluster: the `directory` of the credentials for the other clusters; it may still be empty at the start")
-	flags.StringVar(&in.health, "health", "", "`host:port` to answer /livez, /readyz and /metrics on (default: nowhere)")
-	flags.StringToStringVar(&in.services, "service", nil, "with --in-cluster: the governing Service of each pool, as `pool=service`")
+		"with --in-cluster: `directory` with the credentials for the other clusters; may be empty at startup")
+	flags.StringVar(&in.health, "health", "", "`host:port` on which to serve /livez, /readyz and /metrics (default: disabled)")
+	flags.StringToStringVar(&in.services, "service", nil, "with --in-cluster: governing Service of each pool, as `pool=service`")
 	in.standing.flags(flags)
-	flags.BoolVar(&o.manifests, "manifests", false, "print the objects of the name server inside the clusters, and serve nothing")
-	flags.StringVar(&o.cluster, "cluster", "", "with --manifests: the `cluster` whose objects are printed (default: all)")
+	flags.BoolVar(&o.manifests, "manifests", false, "print the manifests of the in-cluster DNS server and exit")
+	flags.StringVar(&o.cluster, "cluster", "", "with --manifests: print only the manifests for this `cluster` (default: all)")
 	cmd.MarkFlagsMutuallyExclusive("manifests", "in-cluster")
 	cmd.MarkFlagsMutuallyExclusive("manifests", "listen")
 	return cmd
@@ -72,8 +71,8 @@ func (a serveCmd) serve(cmd *cobra.Command, o serveOptions) error {
 		}
 	}
 	if problem := o.inCluster.standing.useless(cmd.Flags(), o.manifests); problem != "" {
-		return failure.Advise(failure.Invalid(errors.New(problem)), "remove the flag: the manifests already say what the name server "+
-			"inside the clusters keeps")
+		return failure.Advise(failure.Invalid(errors.New(problem)), "remove the flag; the generated manifests already configure the "+
+			"in-cluster DNS server")
 	}
 	switch {
 	case o.manifests:
@@ -87,7 +86,7 @@ func (a serveCmd) serve(cmd *cobra.Command, o serveOptions) error {
 func (a serveCmd) dnsServe(ctx context.Context, o inClusterOptions) error {
 	option, err := o.standing.option(a.log)
 	if err := errors.Join(o.flagProblems(), err); err != nil {
-		return failure.Advise(failure.Invalid(err), "correct the flags; `quorate dns serve --help` explains them")
+		return failure.Advise(failure.Invalid(err), "fix the flags; see `quorate dns serve --help`")
 	}
 	listening := func(c *serve.Config) {
 		if o.listen != "" {
@@ -108,7 +107,7 @@ func (a serveCmd) dnsServe(ctx context.Context, o inClusterOptions) error {
 	}
 	names := cmp.Or(o.listen, nameservers.ListenAddress(w.Topology))
 	if names == "" {
-		return failure.Advise(failure.Invalid(errors.New("no address to listen on is set")),
+		return failure.Advise(failure.Invalid(errors.New("no listen address is configured for the DNS server")),
 			"set spec.dns.publish.serve.listen in the topology, or pass --listen")
 	}
 	address, health, err := listen(ctx, server, w.Topology.Spec.DNS.Zone, names, o.health)

@@ -30,7 +30,7 @@ func hostPort(flag, address, example string) error {
 		_, err = strconv.ParseUint(port, 10, 16)
 	}
 	if err != nil {
-		return fmt.Errorf("%s %q is not of the form host:port, such as %s", flag, address, example)
+		return fmt.Errorf("%s %q is invalid: expected host:port, such as %s", flag, address, example)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (o standingOptions) keeps() error {
 	case err != nil && n == 0:
 		return fmt.Errorf("--state %s: %w", o.state, err)
 	case string(head) != stateBegins:
-		return fmt.Errorf("--state %s: this file is not a state file of `quorate dns serve`, and would be overwritten: name another file",
+		return fmt.Errorf("--state %s: refusing to overwrite a file that is not a `quorate dns serve` state file; choose another path",
 			o.state)
 	}
 	return nil

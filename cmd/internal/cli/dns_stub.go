@@ -40,48 +40,43 @@ func stubCommand(a *app) *cobra.Command {
 	var o stubOptions
 	cmd := &cobra.Command{
 		Use:   "stub",
-		Short: "Make the clusters' own DNS answer the names of the replicas: show, write, check or remove the entry",
-		Long: "stub shows the entry that makes the DNS of each cluster answer the deployment's names. The entry is one marked part\n" +
-			"of CoreDNS's Corefile, a key of AKS's coredns-custom, the Corefile in the configuration values of the EKS add-on,\n" +
-			"or stubDomains of kube-dns; for OpenShift, Cloud DNS and EKS Auto Mode it is printed. Everything else there\n" +
-			"stays byte for byte.\n" +
-			"The entry sends questions about the zone to the name server: the one inside the cluster (dnsServers), those of\n" +
-			"spec.dns.authorities, or --to.\n" +
-			"\n" +
-			"With --chain no name server is needed: each cluster's CoreDNS answers the names of its own replicas, and\n" +
-			"forwards those of the others to the DNS addresses that --dns-address names.\n" +
-			"\n" +
-			"Nothing is written without --apply. With --apply nothing is written either, and the command exits 12, if an entry\n" +
-			"would hide names of someone else, would make a loop, or was changed by someone else. --check exits 1 unless the\n" +
-			"entry is correct in every cluster: an upgrade of an add-on may have removed it. If a cluster does not answer, the\n" +
-			"others are still done, and the command exits 17.",
-		Example: "  quorate dns stub\n" +
-			"  quorate dns stub --apply\n" +
-			"  quorate dns stub --check\n" +
-			"  quorate dns stub --chain --dns-address use1=10.1.0.53 --dns-address euw1=10.2.0.53\n" +
-			"  quorate dns stub --cluster use1 --corefile Corefile > Corefile.new",
+		Short: "Configure cluster DNS to resolve the replicas' names",
+		Long: "Show, write, check or remove the stub domain entry that lets pods in each cluster resolve the deployment's DNS " +
+			"names.\n\nThe entry forwards queries for the deployment's zone to the in-cluster DNS server (dnsServers), to " +
+			"spec.dns.authorities, or to --to. With --chain, no DNS server is needed: each cluster's CoreDNS resolves the local " +
+			"replicas, and forwards queries for other clusters to the addresses in --dns-address.\n\n" +
+			"Depending on the cluster, the entry is a marked block in the CoreDNS Corefile, a key in the AKS coredns-custom ConfigMap, " +
+			"part of the Corefile in the EKS add-on configuration values, or a kube-dns stubDomains item. The rest of the configuration " +
+			"is preserved byte for byte. For OpenShift, Cloud DNS and EKS Auto Mode, the entry is printed for you to apply.\n\n" +
+			"Nothing is written without --apply. If an entry would shadow existing DNS names, would create a forwarding loop, or was " +
+			"modified outside quorate, --apply writes nothing and exits with code 12. Add-on upgrades can remove the entry; --check " +
+			"exits with code 1 unless it is correct in every cluster. If a cluster is unreachable, the other clusters are still " +
+			"processed and the exit code is 17.",
+		Example: "  quorate dns stub\n  quorate dns stub --apply\n  quorate dns stub --check\n\n" +
+			"  # Forward between the clusters' CoreDNS servers, without a DNS server\n" +
+			"  quorate dns stub --chain \\\n    --dns-address use1=10.1.0.53 --dns-address euw1=10.2.0.53\n\n" +
+			"  # Add the entry to a local Corefile\n  quorate dns stub --cluster use1 --corefile Corefile > Corefile.new",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.dnsStub(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.flavour, "flavour", "", "the kind of DNS in the clusters: "+flavourNames()+
-		" (default: found out from their ConfigMaps)")
-	flags.StringSliceVar(&o.clusters, "cluster", nil, "only this `cluster`; repeat it for several (default: all)")
-	flags.StringSliceVar(&o.to, "to", nil, "`IP[:PORT]` of a name server to which questions about the zone are sent; repeat it for several")
-	flags.BoolVar(&o.chain, "chain", false, "without a name server: forward the names of each cluster to its own DNS")
-	flags.StringArrayVar(&o.addresses, "dns-address", nil, "with --chain: the address at which the other clusters reach a cluster's DNS, "+
-		"as `CLUSTER=IP[:PORT]`; repeat it for each cluster")
-	flags.StringVar(&o.corefile, "corefile", "", "add the entry to this `file`, a Corefile or the manifest of its ConfigMap, and print "+
-		"the result; no cluster is contacted")
-	flags.StringVar(&o.values, "values", "", "the same for this `file` with the configuration values of the EKS add-on")
-	flags.StringVar(&o.configMap, "config-map", "", "the `name` of the ConfigMap in kube-system, or in the file of --corefile (default: "+
-		"coredns, or kube-dns)")
-	flags.BoolVar(&o.apply, "apply", false, "write what is shown, after approval")
-	flags.BoolVar(&o.remove, "remove", false, "remove the entry")
-	flags.BoolVar(&o.check, "check", false, "exit 1 unless the entry is correct in every cluster")
-	flags.BoolVar(&o.force, "force", false, "overwrite changes that someone else made inside the entry, and hide names that others "+
-		"answer below the zone")
-	flags.BoolVar(&o.approved, "auto-approve", false, "with --apply: write without asking")
+	flags.StringVar(&o.flavour, "flavour", "", "type of cluster DNS: "+flavourNames()+" (default: detected from the ConfigMaps)")
+	flags.StringSliceVar(&o.clusters, "cluster", nil, "only process this `cluster` (repeatable; default: all)")
+	flags.StringSliceVar(&o.to, "to", nil, "`IP[:PORT]` of a DNS server to forward the zone's queries to (repeatable)")
+	flags.BoolVar(&o.chain, "chain", false, "forward each cluster's names to that cluster's DNS, instead of to a DNS server")
+	flags.StringArrayVar(&o.addresses, "dns-address", nil, "with --chain: address at which other clusters reach a cluster's DNS, as "+
+		"`CLUSTER=IP[:PORT]` (one per cluster)")
+	flags.StringVar(&o.corefile, "corefile", "", "add the entry to this Corefile or ConfigMap manifest `file` and print the result; no "+
+		"cluster is contacted")
+	flags.StringVar(&o.values, "values", "", "add the entry to this EKS add-on configuration values `file` and print the result; no "+
+		"cluster is contacted")
+	flags.StringVar(&o.configMap, "config-map", "", "`name` of the DNS ConfigMap in kube-system or in the --corefile manifest (default: "+
+		"coredns or kube-dns)")
+	flags.BoolVar(&o.apply, "apply", false, "write the changes after approval")
+	flags.BoolVar(&o.remove, "remove", false, "remove the entry instead of adding it")
+	flags.BoolVar(&o.check, "check", false, "exit with code 1 unless the entry is correct in every cluster")
+	flags.BoolVar(&o.force, "force", false, "overwrite manual changes to the entry, and allow it to shadow existing DNS names in the zone")
+	flags.BoolVar(&o.approved, "auto-approve", false, "with --apply: skip the approval prompt")
 	dryRunFlag(cmd, a)
 	cmd.MarkFlagsMutuallyExclusive("check", "apply")
 	cmd.MarkFlagsMutuallyExclusive("check", "remove")
@@ -108,21 +103,21 @@ func (o stubOptions) validate(inTerminal bool) error {
 		broken     bool
 		what, next string
 	}{
-		{!slices.Contains(stub.Flavours(), flavour), fmt.Sprintf("--flavour %q is not known", o.flavour), "use one of " + flavourNames()},
+		{!slices.Contains(stub.Flavours(), flavour), fmt.Sprintf("unknown --flavour %q", o.flavour), "specify one of: " + flavourNames()},
 		{len(o.addresses) > 0 && !o.chain, "--dns-address has no effect without --chain", "add --chain or remove --dns-address"},
 		{o.approved && !o.apply, "--auto-approve has no effect without --apply", "add --apply or remove --auto-approve"},
 		{
-			offline && (o.apply || o.check), "--corefile and --values only print a file; they contact no cluster",
+			offline && (o.apply || o.check), "--corefile and --values work offline and cannot be combined with --apply or --check",
 			"remove --apply and --check",
 		},
-		{o.values != "" && flavour != stub.EKS, "--values is for the EKS add-on only", "remove --flavour"},
+		{o.values != "" && flavour != stub.EKS, "--values applies only to the EKS add-on", "remove --flavour"},
 		{
-			offline && o.values == "" && flavour != stub.Corefile, "without --values, --corefile prints a Corefile, which this --flavour " +
-				"does not have", "remove --flavour; for the EKS add-on pass --values as well",
+			offline && o.values == "" && flavour != stub.Corefile, "--corefile prints a Corefile, but the selected --flavour is not " +
+				"configured through a plain Corefile", "remove --flavour; for the EKS add-on pass --values as well",
 		},
 		{
-			o.apply && !o.approved && !inTerminal, "dns stub asks for approval, but standard input is not a terminal",
-			"read the output of `quorate dns stub`, then pass --auto-approve",
+			o.apply && !o.approved && !inTerminal, "dns stub requires approval, but standard input is not a terminal",
+			"review `quorate dns stub`, then pass --auto-approve",
 		},
 	} {
 		if rule.broken {
@@ -163,12 +158,12 @@ func (a stubCmd) applyStub(ctx context.Context, parts stubParts, o stubOptions) 
 		return err
 	}
 	if parts.verdict() == stub.Settled {
-		fmt.Fprintln(a.err, "nothing to write")
+		fmt.Fprintln(a.err, "the cluster DNS configuration is up to date; nothing to write")
 		return parts.silent()
 	}
 	if !o.approved {
 		fmt.Fprintln(a.err)
-		if err := a.ask(ctx, "Write this? Only 'yes' does: "); err != nil {
+		if err := a.ask(ctx, "Update the cluster DNS configuration? Only 'yes' is accepted: "); err != nil {
 			return err
 		}
 	}
@@ -178,7 +173,7 @@ func (a stubCmd) applyStub(ctx context.Context, parts stubParts, o stubOptions) 
 			continue
 		}
 		if err := p.Write(ctx); err != nil {
-			problems = errors.Join(problems, fmt.Errorf("%w (to see what is there now, run the same command again)", err))
+			problems = errors.Join(problems, fmt.Errorf("%w (re-run the command to see the current configuration)", err))
 			continue
 		}
 		view.Lines(a.err, a.narrationStyle(), written(p))

@@ -18,7 +18,7 @@ import (
 // stubOffline prints a file with the entry of one cluster added.
 func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 	if a.json() {
-		return failure.Advise(failure.Invalid(errors.New("--corefile and --values print the file itself, not JSON")),
+		return failure.Advise(failure.Invalid(errors.New("--corefile and --values print the edited file and do not support JSON output")),
 			"remove --output json")
 	}
 	d, err := a.session.Load(ctx)
@@ -30,8 +30,8 @@ func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 		return err
 	}
 	if len(wish.Clusters) > 1 {
-		return failure.Advise(failure.Invalid(errors.New("a file belongs to one cluster")),
-			"name the cluster with --cluster, one of "+strings.Join(wish.Clusters, ", "))
+		return failure.Advise(failure.Invalid(errors.New("--corefile and --values require exactly one cluster")),
+			"set --cluster to one of: "+strings.Join(wish.Clusters, ", "))
 	}
 	cluster := wish.Clusters[0]
 	entries, err := stubEntries(d, wish, planner.Slots(planner.Input{Topology: d.Topology}))
@@ -44,14 +44,15 @@ func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 	}
 	notes := edit.Notes
 	if o.chain && !o.remove {
-		notes = append(notes, "the seed names are those of a new installation, since no cluster was asked for the recorded ones")
+		notes = append(notes, "the seed DNS names point to the replicas that a new installation would use, because the recorded "+
+			"assignment is not read offline")
 	}
 	for _, note := range notes {
 		fmt.Fprintf(a.err, "note: %s\n", note)
 	}
 	if edit.Refusal != nil {
 		return failure.Advise(failure.Unsafe(fmt.Errorf("refused: %w", edit.Refusal)),
-			"fix that in the file, then run the same command again")
+			"fix the problem in the file, then re-run the command")
 	}
 	if _, err := fmt.Fprint(a.files, edit.After); err != nil {
 		return fmt.Errorf("print the result: %w", err)
@@ -101,12 +102,12 @@ func (o stubOptions) planFiles(ctx context.Context, wish clusterdns.Wish, cluste
 func readStubFile(ctx context.Context, flag, path string) (text string, notes []string, err error) {
 	data, err := session.ReadFile(ctx, path)
 	if err != nil {
-		return "", nil, failure.Advise(failure.Invalid(fmt.Errorf("--%s: %w", flag, err)), "name a file that you can read with --"+flag)
+		return "", nil, failure.Advise(failure.Invalid(fmt.Errorf("--%s: %w", flag, err)), "pass a readable file to --"+flag)
 	}
 	encoding := regions.DetectEncoding(data)
 	if encoding == (regions.Encoding{}) {
 		return string(data), nil, nil
 	}
 	text = strings.TrimPrefix(string(encoding.Decode(data)), "\ufeff")
-	return text, []string{fmt.Sprintf("%s is in %s; the result is in UTF-8, which every tool reads", path, encoding)}, nil
+	return text, []string{fmt.Sprintf("%s is encoded in %s; the output is converted to UTF-8", path, encoding)}, nil
 }

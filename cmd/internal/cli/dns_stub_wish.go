@@ -39,7 +39,7 @@ func (o stubOptions) wish(d *session.Deployment) (clusterdns.Wish, error) {
 		name, address, _ := strings.Cut(text, "=")
 		server, err := stub.ParseServer(address)
 		if _, ok := d.Topology.ClusterByName(name); !ok {
-			err = fmt.Errorf("%s has no cluster %s, only %s", d.File, name, strings.Join(d.Names(), ", "))
+			err = fmt.Errorf("cluster %s not found in %s; available clusters: %s", name, d.File, strings.Join(d.Names(), ", "))
 		}
 		if err != nil {
 			problems = errors.Join(problems, fmt.Errorf("--dns-address %s: %w", text, err))
@@ -64,11 +64,11 @@ func stubEntries(d *session.Deployment, wish clusterdns.Wish, slots []regions.Re
 		case err == nil:
 			out[name] = entry
 		case wish.Chain:
-			return nil, failure.Advise(failure.Invalid(err), "name the address at which the other clusters reach each cluster's DNS: "+
-				"--dns-address CLUSTER=IP")
+			return nil, failure.Advise(failure.Invalid(err), "pass --dns-address CLUSTER=IP for each cluster, with the address at which "+
+				"other clusters reach its DNS")
 		default:
-			return nil, failure.Advise(failure.Invalid(err), "name the name server with --to IP or in spec.dns.authorities; or use "+
-				"--chain, which needs none")
+			return nil, failure.Advise(failure.Invalid(err), "specify the DNS server with --to IP or in spec.dns.authorities, or use "+
+				"--chain, which needs no DNS server")
 		}
 	}
 	return out, nil

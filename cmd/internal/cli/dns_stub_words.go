@@ -93,10 +93,10 @@ func (s stubParts) show(a *app, o stubOptions) error {
 // written says when the cluster's DNS uses what was written.
 func written(p *clusterdns.Part) string {
 	if p.Edit.Restart {
-		return fmt.Sprintf("%s: %s was written; CoreDNS has no reload plugin there, so restart its pods to make it read the change\n",
+		return fmt.Sprintf("%s: updated %s; restart the CoreDNS pods to load the change, because the reload plugin is not enabled\n",
 			p.Cluster, p.Config)
 	}
-	return fmt.Sprintf("%s: %s was written; its DNS reads the change within about two minutes\n", p.Cluster, p.Config)
+	return fmt.Sprintf("%s: updated %s; the cluster DNS loads the change within about two minutes\n", p.Cluster, p.Config)
 }
 
 // silent returns the error for clusters that did not answer. The view has shown why.
@@ -105,7 +105,8 @@ func (s stubParts) silent() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Silent(fmt.Errorf("not checked: %s", strings.Join(names, ", ")))
+	return failure.Silent(fmt.Errorf("the cluster DNS configuration was not checked in unreachable clusters: %s", strings.Join(names,
+		", ")))
 }
 
 // refused returns the error for parts that must not be written. The view has shown why.
@@ -125,11 +126,12 @@ func (s stubParts) others() string {
 	writable := func(p stub.Part) bool { return p.Changes() && !p.ByAddOn() }
 	var out strings.Builder
 	if names := s.named(func(p stub.Part) bool { return writable(p) && !slices.Contains(byAddOn, p.Cluster) }); len(names) > 0 {
-		out.WriteString("; write the other clusters separately: --apply --cluster " + strings.Join(names, " --cluster "))
+		out.WriteString("; update the other clusters separately with --apply --cluster " + strings.Join(names, " --cluster "))
 	}
 	for _, p := range s.parts {
 		if writable(p.Part) && slices.Contains(byAddOn, p.Cluster) {
-			fmt.Fprintf(&out, "; write the cache on the nodes separately: --apply --cluster %s --config-map %s", p.Cluster, p.Config.Name)
+			fmt.Fprintf(&out, "; update the node-local DNS cache separately with --apply --cluster %s --config-map %s", p.Cluster,
+				p.Config.Name)
 		}
 	}
 	return out.String()
@@ -141,8 +143,8 @@ func (s stubParts) blocked() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Advise(failure.Unsafe(fmt.Errorf("refused: the entry cannot be written in %s; the reasons are above (nothing was "+
-		"changed)", strings.Join(names, ", "))), "fix these problems; or choose other clusters with --cluster")
+	return failure.Advise(failure.Unsafe(fmt.Errorf("refusing to write the stub domain entry in %s; see the reasons above (nothing was "+
+		"changed)", strings.Join(names, ", "))), "fix these problems, or select other clusters with --cluster")
 }
 
 // unsettled returns the error for clusters in which the entry is missing or wrong.
@@ -151,15 +153,15 @@ func (s stubParts) unsettled() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Advise(fmt.Errorf("the entry is missing or not correct in %s", strings.Join(names, ", ")),
-		"read the output of `quorate dns stub`, then write the entry with --apply")
+	return failure.Advise(fmt.Errorf("the stub domain entry is missing or incorrect in %s", strings.Join(names, ", ")),
+		"review `quorate dns stub`, then write the entry with `quorate dns stub --apply`")
 }
 
 // next says what to do with what was shown.
 func (s stubParts) next(a *app, o stubOptions) {
-	verb := "written"
+	verb := "write"
 	if o.remove {
-		verb = "removed"
+		verb = "remove"
 	}
 	switch s.verdict() {
 	case stub.AddOnWrites:
@@ -171,7 +173,7 @@ func (s stubParts) next(a *app, o stubOptions) {
 		}
 		fmt.Fprintln(a.err, "nothing was changed; "+strings.Join(ways, "; ")+s.others())
 	case stub.Writable:
-		fmt.Fprintf(a.err, "nothing was changed; with --apply the entry is %s\n", verb)
+		fmt.Fprintf(a.err, "nothing was changed; re-run with --apply to %s the stub domain entry\n", verb)
 	case stub.Refused, stub.Settled: // the error says it, or there is nothing to do
 	}
 }
@@ -182,21 +184,22 @@ type carriedWords struct{ why, instead, next string }
 func carried(f stub.Flavour) carriedWords {
 	switch f {
 	case stub.DNSOperator:
-		const edit = "add what `quorate dns stub` prints to the DNS operator's resource: `oc edit dns.operator/default`"
-		return carriedWords{"the DNS operator of OpenShift writes the Corefile itself, and would undo this change", edit, edit}
+		const edit = "add the configuration printed by `quorate dns stub` to the DNS operator's resource with `oc edit " +
+			"dns.operator/default`"
+		return carriedWords{"the OpenShift DNS operator manages the Corefile and would revert this change", edit, edit}
 	case stub.CloudDNS:
-		const run = "run the command that `quorate dns stub` prints, with your VPC network for NETWORK"
-		return carriedWords{"Cloud DNS answers the pods of this cluster, and is not configured in it", run, run}
+		const run = "run the command printed by `quorate dns stub`, replacing NETWORK with your VPC network"
+		return carriedWords{"this cluster uses Cloud DNS, which is configured outside the cluster", run, run}
 	case stub.Route53:
-		const run = "run the `aws route53resolver` commands that `quorate dns stub` prints, with your own IDs"
+		const run = "run the `aws route53resolver` commands printed by `quorate dns stub`, filling in your own resource IDs"
 		return carriedWords{"EKS Auto Mode nodes run their own CoreDNS, which does not read ConfigMap coredns", run, run}
 	default:
 		return carriedWords{
-			"the EKS add-on writes its Corefile itself, and would undo this change",
-			"put the entry into the add-on's own values: print them with `quorate dns stub --values FILE`, and pass the result to `aws " +
-				"eks update-addon --configuration-values`; if CoreDNS was not installed by the add-on, pass --flavour corefile",
-			"the EKS add-on takes its values by `aws eks update-addon --configuration-values`; if the add-on already has values, add the " +
-				"entry to them with --values FILE --corefile FILE",
+			"the EKS add-on manages the Corefile and would revert this change",
+			"add the entry to the add-on's configuration values: pass the output of `quorate dns stub --values FILE` to `aws eks " +
+				"update-addon --configuration-values`; if CoreDNS was not installed as an EKS add-on, pass --flavour corefile",
+			"set the EKS add-on's configuration values with `aws eks update-addon --configuration-values`; if the add-on already has " +
+				"values, merge the entry into them with --values FILE --corefile FILE",
 		}
 	}
 }

@@ -37,20 +37,21 @@ func dnsSyncCommand(a *app) *cobra.Command {
 	var o syncOptions
 	cmd := &cobra.Command{
 		Use:   "sync",
-		Short: "Keep the zones of your name servers up to date, until interrupted",
-		Long: "sync watches every cluster and writes each change into the zones of every rfc2136 publisher, within a fraction of a\n" +
-			"second. Every five minutes it also reads the zones again. You can run several: one of them writes, chosen by a Lease\n" +
-			"in the home cluster. While the home cluster does not answer, all of them write; that does no harm, since each change\n" +
-			"is made only if the zone still has what was read. If a cluster cannot be read, its records stay as they are. A name\n" +
-			"server that is down does not delay the others. The command runs until it is interrupted.",
-		Example: "  quorate dns sync\n  quorate dns sync --home use1 --health 127.0.0.1:8080\n  quorate dns sync --no-lease",
+		Short: "Continuously update the records on your own DNS servers",
+		Long: "Keep the zones on your own DNS servers (RFC 2136) up to date, until interrupted.\n\n" +
+			"sync watches every cluster and writes each change to the zones of every rfc2136 publisher, in under a second. It also " +
+			"re-reads the zones every five minutes. If a cluster is unreachable, its records are left unchanged. A DNS server that is " +
+			"down does not delay updates to the others.\n\nYou can run several instances. They elect a leader through a Lease in " +
+			"--lease-cluster, and only the leader writes. While that cluster is unreachable, all instances write. This is safe, because " +
+			"each update is conditional on the records being unchanged since they were read.",
+		Example: "  quorate dns sync\n  quorate dns sync --lease-cluster use1 --health 127.0.0.1:8080\n  quorate dns sync --no-lease",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsSync(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&o.alone, "no-lease", false, "write without a Lease: for a standby elsewhere, or if only one process runs")
-	flags.StringVar(&o.home, "lease-cluster", "", "the `cluster` whose Lease decides who writes (default: the first one in rollout order)")
-	flags.StringVar(&o.health, "health", "", "`host:port` to answer /livez, /readyz and /metrics on (default: nowhere)")
+	flags.BoolVar(&o.alone, "no-lease", false, "disable leader election, for a single instance or an external standby")
+	flags.StringVar(&o.home, "lease-cluster", "", "`cluster` that holds the leader election Lease (default: the first in rollout order)")
+	flags.StringVar(&o.health, "health", "", "`host:port` on which to serve /livez, /readyz and /metrics (default: disabled)")
 	zoneFlags(cmd, &o.zones)
 	dryRunFlag(cmd, a)
 	return cmd
@@ -110,7 +111,7 @@ func (a syncCmd) dnsSync(ctx context.Context, o syncOptions) error {
 func (a syncCmd) tellBegin(observed []planner.Observation, elector sync.Elector, targets []sync.Target) {
 	for _, o := range observed {
 		if o.Unreachable != "" {
-			fmt.Fprintf(a.err, "%s does not answer yet; its records stay as they are until it does: %s\n", o.Cluster,
+			fmt.Fprintf(a.err, "cluster %s is unreachable; its DNS records are left unchanged until it recovers: %s\n", o.Cluster,
 				regions.OneLine(o.Unreachable))
 		}
 	}
@@ -122,12 +123,12 @@ func (a syncCmd) tellBegin(observed []planner.Observation, elector sync.Elector,
 // check refuses flags that cannot be meant this way.
 func (o syncOptions) check() error {
 	if o.alone && o.home != "" {
-		return failure.Advise(failure.Invalid(errors.New("--home names the cluster of the Lease, but with --no-lease there is no Lease")),
-			"remove one of them")
+		return failure.Advise(failure.Invalid(errors.New("--lease-cluster and --no-lease cannot be used together")),
+			"remove one of the two flags")
 	}
 	if _, port, err := net.SplitHostPort(o.health); o.health != "" && (err != nil || port == "") {
-		return failure.Advise(failure.Invalid(fmt.Errorf("--health %q is not of the form host:port", o.health)),
-			"write it as 127.0.0.1:8080")
+		return failure.Advise(failure.Invalid(fmt.Errorf("--health %q is invalid: expected host:port", o.health)),
+			"use an address such as 127.0.0.1:8080")
 	}
 	return nil
 }
@@ -139,8 +140,8 @@ func (o syncOptions) homeOf(w *session.Clusters) (string, error) {
 	}
 	home := cmp.Or(o.home, w.Names()[0])
 	if w.ByName[home] == nil {
-		return "", failure.Advise(failure.Invalid(fmt.Errorf("--home %s: the topology has no cluster of that name", home)),
-			"name one of "+strings.Join(w.Names(), ", "))
+		return "", failure.Advise(failure.Invalid(fmt.Errorf("--lease-cluster %s: cluster not found in the topology", home)),
+			"specify one of: "+strings.Join(w.Names(), ", "))
 	}
 	return home, nil
 }
@@ -165,18 +166,18 @@ func (a syncCmd) elector(w *session.Clusters, name string, known *session.Recogn
 func turnText(turn sync.Turn, home, lease, leader, writes string) string {
 	switch turn {
 	case sync.Runs:
-		return "only one process writes at a time, chosen by " + lease
+		return "starting leader election with " + lease + "; only the leader writes DNS records"
 	case sync.Leads:
 		return writes
 	case sync.Ends:
-		return "this process no longer writes"
+		return "no longer the leader: stopped writing DNS records"
 	case sync.StandsBy:
-		return "standing by: " + regions.InLine(leader) + " writes, since it has " + lease
+		return "standing by: " + regions.InLine(leader) + " is the leader and holds " + lease
 	case sync.HomeLost:
-		return home + " does not answer: until it does, this process writes without its Lease; that does no harm if another one writes " +
-			"too\n" + writes
+		return "Lease cluster " + home + " is unreachable: writing DNS records without leader election until it recovers; concurrent " +
+			"writers are safe\n" + writes
 	case sync.HomeBack:
-		return home + " answers again: its Lease decides who writes"
+		return "Lease cluster " + home + " is reachable again: resuming leader election"
 	}
 	return string(turn)
 }
@@ -185,7 +186,7 @@ func turnText(turn sync.Turn, home, lease, leader, writes string) string {
 func writes(targets []sync.Target) string {
 	var lines []string
 	for _, t := range targets {
-		lines = append(lines, fmt.Sprintf("writing %s into %s", strings.Join(t.Zones(), ", "), t.Server))
+		lines = append(lines, fmt.Sprintf("syncing %s to DNS server %s", strings.Join(t.Zones(), ", "), t.Server))
 	}
 	return strings.Join(lines, "\n")
 }

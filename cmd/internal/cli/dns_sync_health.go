@@ -32,38 +32,40 @@ func truth(b bool) float64 {
 
 func metrics() []metric {
 	return []metric{
-		{"quorate_dns_zone_right", "gauge", "1 while the zone is known to have the right records.", func(z sync.ZoneStatus) float64 {
+		{"quorate_dns_zone_right", "gauge", "Whether the DNS zone is known to be in sync (1) or not (0).", func(z sync.ZoneStatus) float64 {
 			return truth(z.Err == nil && !z.LastRight.IsZero())
 		}},
-		{"quorate_dns_zone_last_read_timestamp_seconds", "gauge", "When the zone was last read.", func(z sync.ZoneStatus) float64 {
-			return seconds(z.LastRead)
-		}},
+		{"quorate_dns_zone_last_read_timestamp_seconds", "gauge", "Unix time at which the DNS zone was last read.",
+			func(z sync.ZoneStatus) float64 {
+				return seconds(z.LastRead)
+			}},
 		{
-			"quorate_dns_zone_last_right_timestamp_seconds", "gauge", "When the zone was last known to have the right records.",
+			"quorate_dns_zone_last_right_timestamp_seconds", "gauge", "Unix time at which the DNS zone was last known to be in sync.",
 			func(z sync.ZoneStatus) float64 {
 				return seconds(z.LastRight)
 			},
 		},
-		{"quorate_dns_zone_changes_total", "counter", "Record sets that were written.", func(z sync.ZoneStatus) float64 {
+		{"quorate_dns_zone_changes_total", "counter", "Number of record sets written.", func(z sync.ZoneStatus) float64 {
 			return float64(z.Changed)
 		}},
 		{
-			"quorate_dns_zone_conflicts_total", "counter", "Names not written because someone else had changed them first.",
+			"quorate_dns_zone_conflicts_total", "counter", "Number of DNS names not updated because of a concurrent modification.",
 			func(z sync.ZoneStatus) float64 {
 				return float64(z.Conflicts)
 			},
 		},
-		{"quorate_dns_zone_drift_total", "counter", "Names found to be changed by someone else.", func(z sync.ZoneStatus) float64 {
+		{"quorate_dns_zone_drift_total", "counter", "Number of DNS names found modified outside quorate.", func(z sync.ZoneStatus) float64 {
 			return float64(z.Drift)
 		}},
-		{"quorate_dns_zone_failures_total", "counter", "Reads and writes that failed.", func(z sync.ZoneStatus) float64 {
+		{"quorate_dns_zone_failures_total", "counter", "Number of failed zone reads and writes.", func(z sync.ZoneStatus) float64 {
 			return float64(z.Failures)
 		}},
-		{"quorate_dns_zone_obstacles", "gauge", "Names that cannot be published.", func(z sync.ZoneStatus) float64 {
-			return float64(z.Obstacles)
-		}},
+		{"quorate_dns_zone_obstacles", "gauge", "Number of DNS names that cannot be published because of conflicting records.",
+			func(z sync.ZoneStatus) float64 {
+				return float64(z.Obstacles)
+			}},
 		{
-			"quorate_dns_zone_withheld_deletes", "gauge", "Names whose deletion is refused because too many would be deleted.",
+			"quorate_dns_zone_withheld_deletes", "gauge", "Number of DNS names not deleted because the deletion limit was exceeded.",
 			func(z sync.ZoneStatus) float64 {
 				return float64(z.Withheld)
 			},
@@ -81,8 +83,8 @@ func writerMetrics(status func() sync.Status) http.Handler {
 
 func metricsText(status sync.Status) string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "# HELP quorate_dns_writer_leading 1 while this process writes.\n# TYPE quorate_dns_writer_leading "+
-		"gauge\nquorate_dns_writer_leading %g\n", truth(status.Leading))
+	fmt.Fprintf(&out, "# HELP quorate_dns_writer_leading Whether this process is the active writer (1) or not (0).\n"+
+		"# TYPE quorate_dns_writer_leading gauge\nquorate_dns_writer_leading %g\n", truth(status.Leading))
 	for _, m := range metrics() {
 		fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s %s\n", m.name, m.help, m.name, m.kind)
 		for _, z := range status.Zones {

@@ -34,37 +34,36 @@ func verifyCommand(a *app) *cobra.Command {
 	var o verifyOptions
 	cmd := &cobra.Command{
 		Use:   "verify",
-		Short: "Ask every name server and resolver for every name, and show the wrong answers",
-		Long: "verify asks every name server of the topology for every name: those of spec.dns.authorities, the name servers that\n" +
-			"quorate updates, and those inside the clusters. It also asks each --resolver. It asks from this machine; with\n" +
-			"--from-clusters one replica of every cluster asks too, with getent or nslookup in its container. It asks for\n" +
-			"addresses, SRV records, and PTR records if reverseZones are set; replicas ask for addresses only.\n" +
-			"\n" +
-			"It exits 1 if an answer does not match the pods that run now, or if nobody can be asked. Names without a pod are\n" +
-			"not asked for, nor the names of a cluster that does not answer; in that case it exits 17. A resolver may give an old\n" +
-			"answer from its cache until the record's lifetime is over: --wait asks again for so long.",
+		Short: "Check that DNS servers and resolvers return the right records",
+		Long: "Query every DNS server for every name of the deployment, and report incorrect answers.\n\n" +
+			"verify queries the servers in spec.dns.authorities, the servers that quorate updates, the in-cluster DNS servers, and each " +
+			"--resolver. From this machine it checks address and SRV records, and PTR records if reverseZones is set. With " +
+			"--from-clusters, one replica in each cluster also looks up the address records, using getent or nslookup in its " +
+			"container.\n\nThe exit code is 1 if an answer does not match the running pods, or if no server can be queried. Names " +
+			"without a pod are skipped. The names of an unreachable cluster are also skipped, and the exit code is then 17. Resolvers " +
+			"can return cached answers until the TTL expires; use --wait to retry.",
 		Example: "  quorate dns verify\n" +
 			"  quorate dns verify --from-clusters --wait 30s\n" +
 			"  quorate dns verify --resolver 10.0.0.2:53 --output json",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.dnsVerify(cmd.Context(), o) },
 	}
-	cmd.Flags().StringArrayVar(&o.resolvers, "resolver", nil, "also ask this resolver, `host:port` (repeatable)")
-	cmd.Flags().BoolVar(&o.fromClusters, "from-clusters", false, "also ask from a replica of every cluster")
-	cmd.Flags().BoolVar(&o.addresses, "addresses", false, "ask for addresses only: a chain of stub domains has no SRV and no PTR records")
-	cmd.Flags().DurationVar(&o.wait, "wait", 0, "repeat the questions with wrong answers, for at most this long")
+	cmd.Flags().StringArrayVar(&o.resolvers, "resolver", nil, "also query the resolver at `host:port` (repeatable)")
+	cmd.Flags().BoolVar(&o.fromClusters, "from-clusters", false, "also resolve the names from one replica in each cluster")
+	cmd.Flags().BoolVar(&o.addresses, "addresses", false, "check only address records; chained stub domains have no SRV or PTR records")
+	cmd.Flags().DurationVar(&o.wait, "wait", 0, "retry queries with incorrect answers for up to this long")
 	return cmd
 }
 
 func (o verifyOptions) check() error {
 	for _, resolver := range o.resolvers {
 		if host, port, err := net.SplitHostPort(resolver); err != nil || host == "" || port == "" {
-			return failure.Advise(failure.Invalid(fmt.Errorf("--resolver %q is not of the form host:port", resolver)),
-				"write it as 10.0.0.2:53 or [fd00::2]:53")
+			return failure.Advise(failure.Invalid(fmt.Errorf("--resolver %q is invalid: expected host:port", resolver)),
+				"use an address such as 10.0.0.2:53 or [fd00::2]:53")
 		}
 	}
 	if o.wait < 0 {
-		return failure.Invalid(fmt.Errorf("--wait %s is below zero", o.wait))
+		return failure.Invalid(fmt.Errorf("--wait %s must not be negative", o.wait))
 	}
 	return nil
 }
@@ -84,8 +83,8 @@ func (a verifyCmd) dnsVerify(ctx context.Context, o verifyOptions) error {
 	}
 	asked := w.Zone().Vantages(observed, o.resolvers, o.fromClusters)
 	if len(asked) == 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s names no name server, so nobody can be asked", w.File)),
-			"list the name server in spec.dns.authorities, or pass --resolver or --from-clusters")
+		return failure.Advise(failure.Invalid(fmt.Errorf("no DNS server to query: %s does not configure one", w.File)),
+			"add the DNS server to spec.dns.authorities, or pass --resolver or --from-clusters")
 	}
 	wanted, end, err := w.Follow(ctx, observed)
 	if err != nil {
@@ -109,8 +108,9 @@ func (a verifyCmd) dnsVerify(ctx context.Context, o verifyOptions) error {
 		return err
 	}
 	if len(m.Names) == 0 {
-		return cmp.Or(session.SilenceShown(observed), error(failure.Advise(errors.New("nothing was checked: no name has an address now"),
-			"check with `quorate status` whether the replicas run")))
+		return cmp.Or(session.SilenceShown(observed), error(failure.Advise(errors.New("no DNS record was checked, because no replica "+
+			"has an IP address"),
+			"run `quorate status` to check whether the replicas are running")))
 	}
 	if doc.Wrong() {
 		return notRight(doc, len(w.Topology.Updated()) > 0)
@@ -121,9 +121,9 @@ func (a verifyCmd) dnsVerify(ctx context.Context, o verifyOptions) error {
 // notRight returns the error for wrong answers, or for places that could not be asked if nothing else is wrong. updated says
 // that there are also zones on other name servers.
 func notRight(doc matrix.Document, updated bool) error {
-	what := "not every name is answered correctly; the wrong answers are above"
+	what := "some DNS names do not resolve correctly; see the incorrect answers above"
 	if len(doc.Holes) == 0 {
-		what = "some name servers or replicas could not be asked; the reasons are above"
+		what = "the DNS check could not run on some DNS servers or replicas; see the errors above"
 	}
 	return failure.Advise(errors.New(what), mendHoles(doc, updated))
 }
@@ -142,15 +142,16 @@ func mendHoles(doc matrix.Document, updated bool) string {
 	var next []string
 	switch {
 	case len(doc.Holes) > 0 && updated:
-		next = append(next, "compare: `quorate dns plan` shows what differs in the zones, `quorate status` shows the pods")
+		next = append(next, "run `quorate dns plan` to see which records are out of date, and `quorate status` to see the pods")
 	case len(doc.Holes) > 0:
-		next = append(next, "compare: `quorate dns records` shows the right records, `quorate status` shows the pods")
+		next = append(next, "run `quorate dns records` to see the expected records, and `quorate status` to see the pods")
 	case dead > 0:
-		next = append(next, "check that everything named above runs and can be reached from here, then run the same command again")
+		next = append(next, "check that the DNS servers and replicas listed above are running and reachable from this machine, then "+
+			"re-run the command")
 	}
 	if bare > 0 {
-		next = append(next, "remove --from-clusters, since those images have no tool to look up names; `quorate preflight --probe-image "+
-			"IMAGE` shows whether pods reach the name servers")
+		next = append(next, "omit --from-clusters, because the replica images have neither getent nor nslookup; to check that pods can "+
+			"reach the DNS servers, run `quorate preflight --probe-image IMAGE`")
 	}
 	return strings.Join(next, "; ")
 }

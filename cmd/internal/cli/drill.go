@@ -19,7 +19,7 @@ import (
 type drillCmd struct{ *app }
 
 func drillCommand(a *app) *cobra.Command {
-	return groupCommand("drill", "Lose something for real, for a while, and see what that does to those who use the database",
+	return groupCommand("drill", "Inject a real failure and measure the downtime",
 		drillRunCommand(a), drillRevertCommand(a), drillListCommand(a), drillReportCommand(a), drillScheduleCommand(a))
 }
 
@@ -27,10 +27,11 @@ func drillRevertCommand(a *app) *cobra.Command {
 	c := drillCmd{a}
 	cmd := &cobra.Command{
 		Use:   "revert",
-		Short: "End at once whatever a drill has broken in the clusters",
-		Long: "revert is for a drill whose quorate died: what it broke ends by itself after about a minute. It may be run at any time,\n" +
-			"by anybody who may run a drill. Where nothing is broken it changes nothing. A region that a killed drill has evacuated\n" +
-			"is named, and `quorate region restore` brings it back.",
+		Short: "Remove all failures injected by a drill",
+		Long: "Immediately remove all failures that a drill has injected into the clusters.\n\n" +
+			"Use this command if quorate was killed during a drill; otherwise the injected failures expire after about a minute. It is " +
+			"safe to run at any time, needs the same permissions as a drill, and changes nothing if no failure is active.\n\n" +
+			"If the drill left a region evacuated, revert reports that region. Restore it with `quorate region restore`.",
 		Example: "  quorate drill revert",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.revert(cmd.Context()) },
@@ -46,15 +47,15 @@ func (a drillCmd) revert(ctx context.Context) error {
 	}
 	left, failed := session.Revert(ctx, w, a.dryRun)
 	for _, cluster := range slices.Sorted(maps.Keys(left)) {
-		fmt.Fprintf(a.err, "Nothing was changed; in %s it would delete %s\n", cluster, strings.Join(left[cluster], ", "))
+		fmt.Fprintf(a.err, "Dry run: would delete %s in cluster %s\n", strings.Join(left[cluster], ", "), cluster)
 	}
 	var problems *multierror.Error
 	for _, cluster := range slices.Sorted(maps.Keys(failed)) {
 		problems = multierror.Append(problems, failed[cluster])
 	}
 	if err := problems.ErrorOrNil(); err != nil {
-		return failure.Advise(pendingRevert{err}, "run the same command again when these clusters answer; what a drill broke ends there "+
-			"by itself a minute after quorate died")
+		return failure.Advise(pendingRevert{err}, "re-run the command when these clusters are reachable; injected failures also expire "+
+			"one minute after the drill's process exits")
 	}
 	observed, err := w.Observe(ctx, false)
 	if err != nil {
@@ -63,12 +64,12 @@ func (a drillCmd) revert(ctx context.Context) error {
 	for _, c := range w.Topology.OrderedClusters() {
 		if e, evacuated := planner.EvacuationOf(c.Name, observed, a.now()); evacuated && !e.Until.IsZero() {
 			region := w.Topology.RegionOf(c.Name)
-			return failure.Advise(pendingRevert{fmt.Errorf("region %s is still evacuated by the drill of run %s", region, e.By)},
-				"bring it back with `quorate region restore "+region+"`")
+			return failure.Advise(pendingRevert{fmt.Errorf("region %s is still evacuated by drill run %s", region, e.By)},
+				"run `quorate region restore "+region+"`")
 		}
 	}
 	if len(left) == 0 {
-		fmt.Fprintln(a.err, w.Topology.Metadata.Name+": nothing of a drill is left in any cluster")
+		fmt.Fprintln(a.err, w.Topology.Metadata.Name+": no injected failures remain in any cluster")
 	}
 	return session.SilenceShown(observed)
 }

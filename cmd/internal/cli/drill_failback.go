@@ -22,13 +22,13 @@ func (a drillCmd) failback(ctx context.Context, w *session.Clusters, plan *plann
 		if stopped, ok := errors.AsType[*rollout.Stopped](failed); ok {
 			failed = stopped.Err
 		}
-		return failure.Advise(fmt.Errorf("%w; region %s is back", failed, region), "run the same command again for another drill")
+		return failure.Advise(fmt.Errorf("%w; region %s has been restored", failed, region), "re-run the command to start a new drill")
 	}
 	if err == nil {
 		return failed
 	}
-	return failure.Advise(fmt.Errorf("%w\nbringing region %s back did not end well: %w", failed, region, err),
-		"go on with that: `quorate region restore "+region+"`")
+	return failure.Advise(fmt.Errorf("%w\nfailed to restore region %s: %w", failed, region, err),
+		"run `quorate region restore "+region+"` to finish restoring the region")
 }
 
 func (a drillCmd) bringBack(
@@ -45,7 +45,7 @@ func (a drillCmd) bringBack(
 	if err := session.Runnable(plan); err != nil || plan.Empty() {
 		return false, err
 	}
-	fmt.Fprintf(a.err, "the drill is over: bringing region %s back\n", region)
+	fmt.Fprintf(a.err, "the drill ended early: restoring region %s\n", region)
 	w.Drilled = nil // the drill is over
 	return true, a.change(ctx, change{
 		consent: consent{approved: true}, plan: func(context.Context) (planned, error) { return planned{w, observed, plan}, nil },

@@ -26,7 +26,7 @@ func drillNamed(cmd *cobra.Command, argument string) (string, error) {
 	}
 	data, err := session.ReadFile(cmd.Context(), argument)
 	if err != nil {
-		return "", failure.Advise(fmt.Errorf("%q is neither a drill (%s) nor a file that can be read", argument,
+		return "", failure.Advise(fmt.Errorf("%q is neither a drill type (%s) nor a readable file", argument,
 			strings.Join(presetNames(), ", ")), "see `quorate drill run --help`")
 	}
 	data = regions.InUTF8(data)
@@ -49,12 +49,12 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 	var fields map[string]yaml.Node
 	switch err := decoder.Decode(&fields); {
 	case is[*yaml.TypeError](err):
-		return "", errors.New("it is no drill: write a line for each field, such as drill: region-loss")
+		return "", errors.New("not a drill file: expected a YAML mapping with fields such as `drill: region-loss`")
 	case err != nil && !errors.Is(err, io.EOF):
 		return "", err
 	}
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return "", errors.New("a file can have only one drill: remove the --- and everything after it")
+		return "", errors.New("a drill file must contain only one YAML document: remove the --- and everything after it")
 	}
 	known := []string{"drill"}
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -71,7 +71,7 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 		case drillField(key) != key && slices.Contains(known, drillField(key)):
 			err = fmt.Errorf("unknown field %q: in a drill file, --%s is set by the field %q", key, key, drillField(key))
 		case !slices.Contains(known, key):
-			err = fmt.Errorf("there is no %q: %s", key, regions.Suggest(key, known))
+			err = fmt.Errorf("unknown field %q: %s", key, regions.Suggest(key, known))
 		case key == "drill":
 			name = value.Value
 		case !flags.Changed(drillFlag(key)):
@@ -82,7 +82,8 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 		}
 	}
 	if !slices.Contains(presetNames(), name) {
-		problems = multierror.Append(problems, fmt.Errorf("drill is %q; it must be one of %s", name, strings.Join(presetNames(), ", ")))
+		problems = multierror.Append(problems, fmt.Errorf("invalid drill type %q: the field `drill` must be one of %s", name,
+			strings.Join(presetNames(), ", ")))
 	}
 	return name, problems.ErrorOrNil()
 }
@@ -95,7 +96,7 @@ func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
 	}
 	for _, v := range values {
 		if v.Kind != yaml.ScalarNode {
-			return fmt.Errorf("%s takes one value", name)
+			return fmt.Errorf("field %s must be a single value", name)
 		}
 		if err := flags.Set(flag.Name, v.Value); err != nil {
 			return fmt.Errorf("%s: %q is no right value: %s", name, v.Value, rightValue(flag, v.Value))
@@ -110,9 +111,9 @@ func rightValue(flag *pflag.Flag, value string) string {
 	case "duration":
 		return regions.DurationHint(value)
 	case "bool":
-		return "write true or false"
+		return "use true or false"
 	case "int":
-		return "write a whole number"
+		return "use an integer"
 	}
-	return "see `--help`"
+	return "see `quorate drill run --help`"
 }

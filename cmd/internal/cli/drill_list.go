@@ -11,9 +11,10 @@ func drillListCommand(a *app) *cobra.Command {
 	c := drillCmd{a}
 	return &cobra.Command{
 		Use:   "list",
-		Short: "Show the latest drills: what was lost, how they ended, and how long it took",
-		Long: "list asks every cluster for the drills that it remembers, the last 30, and changes nothing. A drill that was killed is\n" +
-			"not among them; `quorate history` shows its run. For all that a drill measured, run it with --report.",
+		Short: "List recent drills and their results",
+		Long: "List the last 30 drills recorded in the clusters, with their targets, results and recovery times. The command is " +
+			"read-only.\n\nA drill whose process was killed is not listed; its run appears in `quorate history`. To keep all " +
+			"measurements of a drill, run the drill with --report.",
 		Example: "  quorate drill list\n  quorate drill list --output json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -32,7 +32,9 @@ func presets() map[string]preset {
 func presetNames() []string { return slices.Sorted(maps.Keys(presets())) }
 
 // drillArgument describes the argument of commands about one drill.
-func drillArgument() string { return "one drill: " + strings.Join(presetNames(), ", ") + ", or a file" }
+func drillArgument() string {
+	return "one drill type (" + strings.Join(presetNames(), ", ") + ") or drill file"
+}
 
 func drillOf(p preset, loss fleet.Loss, o drillOptions) planner.Drill {
 	d := planner.Drill{
@@ -59,7 +61,7 @@ func lossFor(t *regions.Topology, name, lost string) (fleet.Loss, error) {
 		known = append(known, l.Name)
 	}
 	if lost == "" {
-		return fleet.Loss{}, fmt.Errorf("%s needs --lose: %s", name, strings.Join(known, ", "))
+		return fleet.Loss{}, fmt.Errorf("drill %s requires --lose, set to one of: %s", name, strings.Join(known, ", "))
 	}
-	return fleet.Loss{}, fmt.Errorf("--lose %s: there is no such %s: %s", lost, part, regions.Suggest(lost, known))
+	return fleet.Loss{}, fmt.Errorf("--lose %s: no such %s in the topology: %s", lost, part, regions.Suggest(lost, known))
 }

@@ -16,9 +16,10 @@ func drillReportCommand(a *app) *cobra.Command {
 	c := drillCmd{a}
 	return &cobra.Command{
 		Use:   "report",
-		Short: "Show how drills went over time: how many passed, and whether the service comes back sooner or later than it did",
-		Long: "report says in a sentence how the latest drill went. Then it groups the drills that `quorate drill list` shows by what\n" +
-			"they lost, and compares the latest of each group with the median of the ones before. It changes nothing.",
+		Short: "Show drill pass rates and recovery time trends",
+		Long: "Summarise the latest drill, and show how recovery times change over time.\n\n" +
+			"report groups the drills from `quorate drill list` by the injected failure, and compares the latest drill in each group " +
+			"with the median of the earlier ones. The command is read-only.",
 		Example: "  quorate drill report\n  quorate drill report --output json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-multierror"
@@ -40,15 +39,17 @@ func (o drillOptions) check() error {
 		wrong bool
 		text  string
 	}{
-		{o.lasts < 10*time.Second || o.lasts > longestDrill, fmt.Sprintf("--lasts %s: a drill lasts 10s to %s", o.lasts, longestDrill)},
-		{o.watch < 0 || o.watch > longestDrill, fmt.Sprintf("--watch %s: everything is watched for 0s to %s", o.watch, longestDrill)},
+		{o.lasts < 10*time.Second || o.lasts > longestDrill, fmt.Sprintf("--duration %s is out of range: must be between 10s and %s",
+			o.lasts, longestDrill)},
+		{o.watch < 0 || o.watch > longestDrill, fmt.Sprintf("--observe %s is out of range: must be between 0s and %s", o.watch,
+			longestDrill)},
 		{
-			o.recovers < drills.ShortestAim, fmt.Sprintf("--recover %s: a drill measures times of %s and more", o.recovers,
-				drills.ShortestAim),
+			o.recovers < drills.ShortestAim, fmt.Sprintf("--max-recovery-time %s is too short to measure: must be at least %s",
+				o.recovers, drills.ShortestAim),
 		},
-		{o.most < 0, fmt.Sprintf("--at-most %d: name a number of replicas", o.most)},
-		{o.writesLost < 0, fmt.Sprintf("--writes-lost %d: name a number of writes", o.writesLost)},
-		{o.writesLost > 0 && !o.writes, "--writes-lost is about writes that the drill makes: add --write"},
+		{o.most < 0, fmt.Sprintf("--max-replicas %d must not be negative", o.most)},
+		{o.writesLost < 0, fmt.Sprintf("--max-lost-writes %d must not be negative", o.writesLost)},
+		{o.writesLost > 0 && !o.writes, "--max-lost-writes requires --write"},
 	} {
 		if p.wrong {
 			problems = multierror.Append(problems, errors.New(p.text))
@@ -63,32 +64,33 @@ const longestDrill = 24 * time.Hour
 func drillRunCommand(a *app) *cobra.Command {
 	c := drillCmd{a}
 	var o drillOptions
-	names := presetNames()
 	cmd := &cobra.Command{
-		Use:   "run " + strings.Join(names, "|") + "|FILE",
-		Short: "Lose a region, a zone or a replica, and measure until everything is well again",
-		Long: "run ends the processes of the replicas in a region or a zone, and lets none of them start for a while; of a replica it\n" +
-			"only ends the process. partition, dns-loss and api-loss let them run, and keep the other regions, all name servers or\n" +
-			"the Kubernetes API from them, by NetworkPolicies. failover-failback empties a region in good order, as `quorate region\n" +
-			"evacuate` does, and restores it. A drill begins only while all is well, and is refused where the database is not\n" +
-			"expected to survive it.\n\n" +
-			"Meanwhile the database is asked in a replica of every region that stays, and so is everything that you name with --ask.\n" +
-			"The answer is how long each of them got none, and whether that is within --recover. With --write it also writes to the\n" +
-			"database, once a second, and counts acknowledged writes that are gone at the end.\n\n" +
-			"While a region or a zone is away, no pod starts in the deployment's namespaces there. What a drill breaks ends by itself\n" +
-			"a minute after quorate died; `quorate drill revert` ends it at once. Interrupt the drill to end it early. After\n" +
-			"failover-failback was killed, `quorate region restore` brings the region back. `quorate rehearse --lose` shows the same\n" +
-			"on a model, without any risk.\n\n" +
-			"A FILE has a drill written down, in YAML: its name as `drill`, and the other flags by their names. Flags of the command\n" +
-			"line come before those of the file.",
-		Example: "  quorate drill run region-loss --lose eu --ask https://shop.example.com/healthz --recover 30s\n" +
+		Use:   "run TYPE|FILE",
+		Short: "Inject a failure and measure downtime and recovery",
+		Long: "Inject a real failure into the running database, and measure the downtime until it recovers. TYPE is one of:\n\n" +
+			"    region-loss        stop the replicas in a region, and keep them down\n" +
+			"    zone-loss          stop the replicas in an availability zone, likewise\n" +
+			"    replica-loss       terminate the process of one replica\n" +
+			"    partition          isolate a region from the other regions\n" +
+			"    dns-loss           block a region's access to all DNS servers\n" +
+			"    api-loss           block a region's access to the Kubernetes API\n" +
+			"    failover-failback  evacuate a region gracefully, then restore it\n\n" +
+			"A drill starts only if the deployment is healthy, and is refused if the database is not expected to stay available. During " +
+			"region-loss and zone-loss, no pod can start in the deployment's namespaces in that region or zone. partition, dns-loss and " +
+			"api-loss use NetworkPolicies and leave the replicas running. failover-failback works like `quorate region evacuate`.\n\n" +
+			"During the drill, quorate probes the database from one replica in each unaffected region, and also probes each --probe " +
+			"address. It reports the downtime of each, and compares it with --max-recovery-time. With --write, it also writes to the " +
+			"database once per second, and counts the acknowledged writes that were lost.\n\n" +
+			"Press Ctrl-C to end a drill early. If quorate is killed, injected failures expire after one minute; `quorate drill revert` " +
+			"removes them immediately. If failover-failback is killed, run `quorate region restore`. To simulate a failure without any " +
+			"risk, use `quorate rehearse --lose`.\n\nFILE defines a drill in YAML, and flags override its fields. The fields are drill " +
+			"(the type), lose, write, expect-nodes, expect-unavailable, ask (--probe), at-most (--max-replicas), lasts (--duration), " +
+			"recover (--max-recovery-time), watch (--observe) and writes-lost (--max-lost-writes).",
+		Example: "  quorate drill run region-loss --lose eu --max-recovery-time 30s \\\n    --probe https://shop.example.com/healthz\n" +
 			"  quorate drill run replica-loss --lose use1/bank-0 --auto-approve\n" +
-			"  quorate drill run failover-failback --lose eu --write\n" +
-			"  quorate drill run eu.drill.yaml --dry-run",
-		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
-			return names, cobra.ShellCompDirectiveDefault
-		},
-		Args: exactlyOne(drillArgument()),
+			"  quorate drill run failover-failback --lose eu --write\n  quorate drill run eu.drill.yaml --dry-run",
+		ValidArgsFunction: cobra.FixedCompletions(presetNames(), cobra.ShellCompDirectiveDefault),
+		Args:              exactlyOne(drillArgument()),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := drillNamed(cmd, args[0])
 			if err == nil {
@@ -102,7 +104,7 @@ func drillRunCommand(a *app) *cobra.Command {
 	}
 	o.flags(cmd)
 	changeFlags(cmd, &o.consent)
-	dryRunShows(cmd, "show the plan and what is expected, and change nothing")
+	dryRunShows(cmd, "show the plan and the expected outcome without changing anything")
 	expectNodesFlag(cmd, a)
 	backupCommandFlag(cmd)
 	return cmd
@@ -110,16 +112,18 @@ func drillRunCommand(a *app) *cobra.Command {
 
 func (o *drillOptions) flags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&o.lose, "lose", "", "`what` is lost: the name of a region or a zone, or a replica as in use1/bank-0 (needed)")
-	flags.DurationVar(&o.lasts, "duration", 5*time.Minute, "how long it lasts, other than replica-loss")
-	flags.DurationVar(&o.watch, "observe", time.Minute, "how long everything is watched before, and once it is whole again")
-	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "how long after the loss everybody has to get answers again")
-	flags.StringArrayVar(&o.asks, "probe", nil, "ask this `address` too, from this machine: http://…, https://…, tcp://host:port, "+
-		"dns://server/name or exec:command; pod:command is run in a replica of each region that stays (repeatable)")
-	flags.IntVar(&o.most, "max-replicas", 0, "refuse a drill that strikes more than `N` replicas; 0: any number")
-	flags.BoolVar(&o.writes, "write", false, "write to the database too, and count acknowledged writes that are gone at the end")
-	flags.IntVar(&o.writesLost, "max-lost-writes", 0, "how many acknowledged writes may be gone")
-	flags.BoolVar(&o.unavailable, "expect-unavailable", false, "go on where the database is not expected to survive it")
+	flags.StringVar(&o.lose, "lose", "", "`target` of the failure: a region, an availability zone, or a replica such as use1/bank-0 "+
+		"(required)")
+	flags.DurationVar(&o.lasts, "duration", 5*time.Minute, "how long the failure lasts; ignored for replica-loss")
+	flags.DurationVar(&o.watch, "observe", time.Minute, "how long to probe before the failure and after recovery")
+	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "time after the failure starts within which all probes must "+
+		"succeed again")
+	flags.StringArrayVar(&o.asks, "probe", nil, "also probe this `address` from this machine: http://…, https://…, tcp://host:port, "+
+		"dns://server/name or exec:command; pod:command runs in one replica of each unaffected region (repeatable)")
+	flags.IntVar(&o.most, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
+	flags.BoolVar(&o.writes, "write", false, "write to the database during the drill, and count lost acknowledged writes")
+	flags.IntVar(&o.writesLost, "max-lost-writes", 0, "number of acknowledged writes that may be lost without failing the drill")
+	flags.BoolVar(&o.unavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
 }
 
 func (a drillCmd) run(ctx context.Context, name string, o drillOptions) error {
@@ -131,7 +135,7 @@ func (a drillCmd) run(ctx context.Context, name string, o drillOptions) error {
 	var found session.Drilled
 	var evacuates, expected string
 	err = a.change(ctx, change{
-		consent: o.consent, question: "Lose " + loss.Title() + " for real? Only 'yes' does it: ",
+		consent: o.consent, question: "Inject a real failure into " + loss.Title() + "? Only 'yes' is accepted: ",
 		plan: func(ctx context.Context) (_ planned, err error) {
 			if p.w, p.observed, err = a.session.Look(ctx, false, session.CountVoters); err != nil {
 				return p, err
@@ -172,7 +176,7 @@ func (a drillCmd) loss(ctx context.Context, name string, o drillOptions) (fleet.
 	}
 	loss, err := lossFor(read.Topology, name, o.lose)
 	if err == nil && o.most > 0 && len(loss.Replicas) > o.most {
-		err = fmt.Errorf("--at-most %d: this drill would strike %d replicas", o.most, len(loss.Replicas))
+		err = fmt.Errorf("this drill would affect %d replicas, more than --max-replicas %d allows", len(loss.Replicas), o.most)
 	}
 	if err != nil {
 		return loss, failure.Invalid(err)
@@ -215,8 +219,8 @@ func (a drillCmd) judge(
 		return failed
 	}
 	if verdict != drill.Passed {
-		return failure.Advise(failedDrill{verdict}, "see above who got no answer, and for how long; `quorate rehearse --lose` tries "+
-			"other layouts without any risk")
+		return failure.Advise(failedDrill{verdict}, "review the downtime of each probe above; to simulate the failure with other "+
+			"replica layouts, use `quorate rehearse --lose`")
 	}
 	return nil
 }
@@ -257,20 +261,20 @@ func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.P
 	for _, address := range o.asks {
 		more, err := w.Database().ProbesOf(loss.Replicas, address, o.recovers)
 		if err != nil {
-			problems = multierror.Append(problems, fmt.Errorf("--ask: %w", err))
+			problems = multierror.Append(problems, fmt.Errorf("--probe: %w", err))
 		}
 		probes = append(probes, more...)
 	}
 	if o.writes && !w.Database().Audits() {
-		problems = multierror.Append(problems, errors.New("--write: profile "+w.Topology.Spec.Profile+
-			" does not know how to write to the database"))
+		problems = multierror.Append(problems, errors.New("--write is not supported: profile "+w.Topology.Spec.Profile+
+			" does not define a test write"))
 	}
 	if err := problems.ErrorOrNil(); err != nil {
 		return nil, err
 	}
 	if len(probes) == 0 {
-		return nil, errors.New("nobody would notice: profile " + w.Topology.Spec.Profile +
-			" knows no question for the database, so name an address with --ask")
+		return nil, errors.New("cannot measure downtime: profile " + w.Topology.Spec.Profile + " does not define a database probe; " +
+			"specify an address with --probe")
 	}
 	return probes, nil
 }
@@ -279,7 +283,7 @@ func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.P
 // reach one another; then there is nothing to rehearse.
 func (a drillCmd) expect(ctx context.Context, w *session.Clusters, fault planner.Fault, loss fleet.Loss, o drillOptions) string {
 	if fault == planner.FaultNames || fault == planner.FaultAPI {
-		const expected = "The replicas run on, and nobody notices as long as none of them restarts."
+		const expected = "The replicas keep running, and clients are unaffected as long as no replica restarts."
 		fmt.Fprintln(a.err, "Expected: "+expected)
 		return expected
 	}
@@ -291,7 +295,7 @@ func (a drillCmd) expect(ctx context.Context, w *session.Clusters, fault planner
 		view.Expected(a.err, a.narrationStyle(), expected)
 		return view.Service(expected)
 	case ctx.Err() == nil:
-		fmt.Fprintf(a.err, "note: nobody knows what to expect, since the same could not be rehearsed on a model: %v\n", err)
+		fmt.Fprintf(a.err, "note: the expected outcome is unknown, because simulating the drill failed: %v\n", err)
 	}
 	return ""
 }

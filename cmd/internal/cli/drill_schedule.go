@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/go-multierror"
 	"github.com/spf13/cobra"
@@ -19,17 +18,18 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	var o drillOptions
 	var s scheduleOptions
 	cmd := &cobra.Command{
-		Use:   "schedule " + strings.Join(presetNames(), "|") + "|FILE",
-		Short: "Print a CronJob that runs a drill again and again",
-		Long: "schedule prints a ConfigMap with the topology and the drill, and a CronJob that runs it; no cluster is contacted. Apply\n" +
-			"them in a cluster that the drill leaves alone. The pod has no rights there: it works by a kubeconfig in a Secret, whose\n" +
-			"users need those that `quorate rbac --mode drill` prints, and for failover-failback those of --mode apply. How to make\n" +
-			"the Secret stands in the output. A drill that does not pass leaves a failed Job, and `quorate drill list` shows them\n" +
-			"all.",
-		Example: "  quorate drill schedule region-loss --lose eu --cron @weekly --image registry.example.com/quorate:1 | kubectl " +
-			"--context use1 apply -f -\n" +
-			"  quorate drill schedule eu.drill.yaml --cron @weekly --image registry.example.com/quorate:1",
-		Args: exactlyOne(drillArgument()),
+		Use:   "schedule TYPE|FILE",
+		Short: "Print a CronJob that runs a drill on a schedule",
+		Long: "Print a CronJob that runs a drill, and a ConfigMap with the topology and the drill. No cluster is contacted. For TYPE " +
+			"and FILE, see `quorate drill run --help`.\n\nApply the output in a cluster that the drill does not affect. The pod has no " +
+			"ServiceAccount token and uses a kubeconfig from a Secret; the output shows how to create that Secret. The kubeconfig's " +
+			"users need the permissions printed by `quorate rbac --mode drill`, or by --mode apply for failover-failback.\n\n" +
+			"A drill that does not pass leaves a failed Job. `quorate drill list` shows the results of all drills.",
+		Example: "  quorate drill schedule region-loss --lose eu --cron @weekly \\\n    --image registry.example.com/quorate:1 | " +
+			"kubectl --context use1 apply -f -\n  quorate drill schedule eu.drill.yaml --cron @weekly \\\n    --image " +
+			"registry.example.com/quorate:1",
+		ValidArgsFunction: cobra.FixedCompletions(presetNames(), cobra.ShellCompDirectiveDefault),
+		Args:              exactlyOne(drillArgument()),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := drillNamed(cmd, args[0])
 			if err == nil {
@@ -45,7 +45,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	expectNodesFlag(cmd, a) // for the runs
 	s.flags(cmd, "quorate-drill-DEPLOYMENT", "quorate-drills")
 	for _, name := range []string{"auto-approve", "dry-run"} {
-		cmd.Flags().Bool(name, false, "without effect: nobody is there to ask")
+		cmd.Flags().Bool(name, false, "ignored: scheduled drills never prompt")
 		_ = cmd.Flags().MarkHidden(name)
 	}
 	return cmd
@@ -89,5 +89,5 @@ func (a drillCmd) schedule(ctx context.Context, name, lose string, drill map[str
 		name: "drill", args: []any{"drill", "run", "/drill/drill.yaml", "--auto-approve"},
 		files: map[string]any{"topology.yaml": string(regions.InUTF8(read.Data)), "drill.yaml": string(drillText)},
 	}
-	return a.printSchedule(run, s, "Apply this in a cluster that stays when "+loss.Title()+" is lost.")
+	return a.printSchedule(run, s, "Apply these manifests in a cluster that is not affected by the loss of "+loss.Title()+".")
 }

@@ -18,7 +18,7 @@ import (
 func replaceFile(path string, before, after []byte) error {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
-		return fmt.Errorf("find %s again: %w", path, err)
+		return fmt.Errorf("resolve the path %s: %w", path, err)
 	}
 	info, err := os.Stat(target)
 	if err != nil {
@@ -35,9 +35,9 @@ func replaceFile(path string, before, after []byte) error {
 	now, err := os.ReadFile(target)
 	switch {
 	case err != nil:
-		return fmt.Errorf("read %s again (the file was not changed): %w", path, err)
+		return fmt.Errorf("re-read %s (the file was not changed): %w", path, err)
 	case !bytes.Equal(now, before):
-		return failure.Invalid(fmt.Errorf("someone else has changed %s meanwhile: look at the file, then run the same command again", path))
+		return failure.Invalid(fmt.Errorf("%s was modified after quorate read it: review the file, then re-run the command", path))
 	}
 	if err := pending.Replace(target); err != nil {
 		return fmt.Errorf("write %s (the file was not changed): %w", path, err)
@@ -66,6 +66,6 @@ func createFileAs(path string, data []byte, mode fs.FileMode) error {
 
 // existingFile is the error instead of overwriting a file.
 func existingFile(path string) error {
-	return failure.Invalid(fmt.Errorf("%s already exists and is never overwritten: move it away, or name "+
-		"another file with --output-file", path))
+	return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten: move it, or choose another path with "+
+		"--output-file", path))
 }

@@ -17,11 +17,12 @@ func finalizeCommand(a *app) *cobra.Command {
 	var how consent
 	cmd := &cobra.Command{
 		Use:   "finalize",
-		Short: "End the time in which an upgrade of the database can be taken back",
-		Long: "With rollout.finalizeAfter in the topology, an upgrade leaves the data at the former version, so that the former image\n" +
-			"can be put back. The first apply after that time ends this; finalize ends it now. It also does so where the database was\n" +
-			"told to finalize no upgrade by itself. From then on only a backup leads back to the former version. `quorate status`\n" +
-			"shows whether an upgrade can still be taken back, and until when.",
+		Short: "Finalize a database upgrade, ending its rollback window",
+		Long: "Finalize a database upgrade now. Afterwards, you can return to the previous version only by restoring a backup.\n\n" +
+			"If rollout.finalizeAfter is set, an upgrade keeps the data format of the previous version, so that you can roll back to " +
+			"the previous image. The first apply after that period finalizes the upgrade; this command finalizes it immediately. It " +
+			"also works if automatic finalization was disabled in the database itself.\n\n" +
+			"`quorate status` shows whether an upgrade can still be rolled back, and until when.",
 		Example: "  quorate finalize\n  quorate finalize --auto-approve",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.finalize(cmd.Context(), how) },

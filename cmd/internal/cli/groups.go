@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -9,13 +10,16 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 )
 
+// firstExample matches the first command of an example, with its continuation lines.
+var firstExample = regexp.MustCompile(`(?m)^ +[^#\s](.*\\\n)*.*`)
+
 // describeGroup gives a command that only has subcommands the rest of what `--help` needs beside its one line. The list of
-// subcommands comes from cobra.
+// subcommands comes from helpText.
 func describeGroup(cmd *cobra.Command) {
-	cmd.Long = fmt.Sprintf("%s.\nEach command has help and examples of its own: `quorate help %s COMMAND`.", cmd.Short, cmd.Name())
+	cmd.Long = cmd.Short + "."
 	var examples []string
 	for _, child := range cmd.Commands() {
-		if first, _, _ := strings.Cut(child.Example, "\n"); first != "" {
+		if first := firstExample.FindString(child.Example); first != "" {
 			examples = append(examples, first)
 		}
 	}
@@ -24,7 +28,7 @@ func describeGroup(cmd *cobra.Command) {
 
 // unknownCommand returns the error for an unknown command, and suggests a similar one if there is any.
 func unknownCommand(cmd *cobra.Command, args []string) error {
-	err := failure.Invalid(fmt.Errorf("%s has no command %q", cmd.CommandPath(), args[0]))
+	err := failure.Invalid(fmt.Errorf("unknown command %q for \"%s\"", args[0], cmd.CommandPath()))
 	next := fmt.Sprintf("see `%s --help`", cmd.CommandPath())
 	if cmd.SuggestionsMinimumDistance <= 0 {
 		cmd.SuggestionsMinimumDistance = 2 // cobra sets this only when it searches itself

@@ -46,7 +46,7 @@ func TestEveryCommandIsExplained(t *testing.T) {
 func TestExamplesParse(t *testing.T) {
 	for _, cmd := range everyCommand(commandTree()) {
 		calls := 0
-		for line := range strings.Lines(cmd.Example) {
+		for line := range strings.Lines(strings.ReplaceAll(cmd.Example, "\\\n", "")) {
 			args, ok := quorateArguments(line)
 			if !ok {
 				continue

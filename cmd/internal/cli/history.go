@@ -22,18 +22,19 @@ func historyCommand(a *app) *cobra.Command {
 	var topology bool
 	cmd := &cobra.Command{
 		Use: "history [RUN]", SuggestFor: []string{"rollout history"},
-		Short: "Show the latest runs: who changed what, when, how long it took, and how it ended",
-		Long: "history asks every cluster for the runs that it has on record, changes nothing, and takes no lock. It works from any\n" +
-			"machine, also after the one that ran them is lost: each cluster keeps the last 30 runs, or fewer if much is to be said\n" +
-			"of them. A run that neither ended nor has the lock any more is dead; the same command continues it. With RUN it shows\n" +
-			"all that is known of one run, and where its journal is if this machine ran it. A cluster that does not answer is named\n" +
-			"on standard error; if none answers, the exit code is 17. With --topology it prints the topology file of the run, without\n" +
-			"its comments and without the values that it writes into Secrets: the clusters keep the latest ten.",
+		Short: "Show past runs: who changed what, when, and the result",
+		Long: "Show recent runs. A run is one execution of a command that changes the deployment, such as apply, restart or rollback.\n" +
+			"\nThe history is stored in the clusters, so it is available from any machine. Each cluster keeps the last 30 runs, or " +
+			"fewer if their entries are large. A run that never finished and no longer holds the lock has crashed; re-run its command " +
+			"to resume.\n\nWith a run ID, history shows the details of that run, including the path of its journal if it ran on this " +
+			"machine. With --topology, it prints the topology file that the run used, without comments or Secret values. The clusters " +
+			"keep the last ten topologies.\n\nThe command is read-only and takes no lock. Unreachable clusters are reported on standard " +
+			"error; if all clusters are unreachable, the exit code is 17.",
 		Example: "  quorate history\n" +
 			"  quorate history 20260302T100000Z-0a1b2c\n" +
 			"  quorate history 20260302T100000Z-0a1b2c --topology > topology.yaml\n" +
 			"  quorate history --output json",
-		Args: atMostOne("one run"),
+		Args: atMostOne("at most one run ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if topology {
 				return c.topology(cmd.Context(), args)
@@ -41,13 +42,13 @@ func historyCommand(a *app) *cobra.Command {
 			return c.history(cmd.Context(), args)
 		},
 	}
-	cmd.Flags().BoolVar(&topology, "topology", false, "print the topology of RUN")
+	cmd.Flags().BoolVar(&topology, "topology", false, "print the topology file that RUN used")
 	return cmd
 }
 
 func (a historyCmd) topology(ctx context.Context, run []string) error {
 	if len(run) == 0 {
-		return failure.Advise(failure.Invalid(errors.New("--topology needs a run")), "name one that `quorate history` lists")
+		return failure.Advise(failure.Invalid(errors.New("--topology requires a run ID")), "pass a run ID from `quorate history`")
 	}
 	text, err := a.session.TopologyOf(ctx, run[0])
 	if err != nil {
@@ -66,8 +67,8 @@ func (a historyCmd) history(ctx context.Context, wanted []string) error {
 	for _, id := range wanted {
 		runs = slices.DeleteFunc(runs, func(r regions.KnownRun) bool { return r.ID != id })
 		if len(runs) == 0 {
-			return failure.Advise(failure.Invalid(fmt.Errorf("no run %q of %s is on record", id, known.Deployment)),
-				"`quorate history` lists those that are")
+			return failure.Advise(failure.Invalid(fmt.Errorf("run %q not found in the history of deployment %s", id, known.Deployment)),
+				"run `quorate history` to list the recorded runs")
 		}
 	}
 	out := view.NewHistory(known.Deployment, known.Silent, runs, a.now(), func(run string) string {

@@ -34,20 +34,19 @@ func initCommand(a *app) *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Write a first topology from the clusters of your kubeconfig",
-		Long: "init asks the cluster of each kubeconfig context about its regions, zones, storage classes and version. Then it\n" +
-			"writes a first topology, in which a comment explains each choice. If two contexts lead to the same cluster, or a\n" +
-			"cluster does not answer, it is written as a comment with the reason. Nothing in any cluster is changed, and an\n" +
-			"existing file is never overwritten.\n" +
-			"\n" +
-			"With --registry the names are answered by a name server inside every cluster. init then also finds out which addresses\n" +
-			"the pods of each cluster have, and a free one for the name server, and says which two images you have to push there.\n" +
-			"\n" +
-			"On a terminal init asks you for what no cluster can tell; elsewhere pass it by flags.",
-		Example: "  quorate init\n" +
-			"  quorate init --name bank --dns-zone bank.db.example.com --image cockroachdb/cockroach:v25.4.1\n" +
-			"  quorate init --name bank --registry registry.example.com/team    # names are answered inside the clusters\n" +
-			"  quorate init --context prod-us --context prod-eu --output-file -    # to standard output",
+		Short: "Generate a topology file from the clusters in your kubeconfig",
+		Long: "Generate a topology file from the clusters in your kubeconfig.\n\n" +
+			"init reads the regions, availability zones, StorageClasses and Kubernetes version of each cluster, and writes a topology " +
+			"file with a comment explaining each choice. Unreachable clusters and duplicate contexts are commented out, with the " +
+			"reason. init changes nothing in the clusters and never overwrites a file.\n\n" +
+			"With --registry, the topology runs a DNS server in every cluster. init then also detects each cluster's pod address " +
+			"ranges, picks a free IP address for the DNS server, and lists the two images to push to your registry.\n\n" +
+			"In a terminal, init prompts for values that it cannot detect. Otherwise, pass them as flags.",
+		Example: "  quorate init\n\n  # Run without prompts\n  quorate init --name bank --dns-zone bank.db.example.com \\\n    --image " +
+			"cockroachdb/cockroach:v25.4.1\n\n  # Run a DNS server in each cluster\n" +
+			"  quorate init --name bank --registry registry.example.com/team\n\n" +
+			"  # Use two contexts, and print the topology to standard output\n" +
+			"  quorate init --context prod-us --context prod-eu --output-file -",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.registryGiven = cmd.Flags().Changed("registry")
@@ -55,25 +54,25 @@ func initCommand(a *app) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.contexts, "context", nil, "ask the cluster of this kubeconfig `context`; repeat it for several (default: all)")
-	flags.StringVar(&f.Profile, "profile", profiles.Default, "the database's `profile`: "+strings.Join(regions.ProfileNames(), ", "))
-	flags.StringVar(&f.Name, "name", "", "the deployment's `name`")
-	flags.StringVar(&f.Namespace, "namespace", "", "its `namespace` in each cluster (default: the name)")
-	flags.StringVar(&f.Zone, "dns-zone", "", "the DNS `zone` in which replicas have their names")
-	flags.StringArrayVar(&f.Authorities, "dns-authority", nil, "a name server (`host:port`) that already serves the zone; repeat it for "+
-		"several")
-	flags.StringVar(&f.Registry, "registry", "", "the `registry` from which your clusters pull images, such as registry.example.com/team: "+
-		"a name server runs inside every cluster, whose images you push there")
-	flags.StringVar(&f.Image, "image", "", "the database's `image`, with a tag or digest")
-	flags.StringVar(&f.Issuer, "issuer", "", "the `name` of the ClusterIssuer by which cert-manager issues the certificates, in every "+
-		"cluster (default: quorate issues them)")
-	flags.StringVar(&f.Base, "base", "./base", "your kustomize `directory`, for profile generic")
-	flags.IntVar(&f.Replicas, "replicas", 3, "the number of replicas in each cluster")
-	flags.StringVar(&f.Size, "storage", "100Gi", "the `size` of each replica's volume")
-	flags.StringVar(&f.Class, "storage-class", "", "the StorageClass `name` (default: one that every cluster has)")
-	flags.StringToStringVar(&f.Regions, "region", nil, "the region of a context whose nodes do not have a region label, "+
-		"`CONTEXT=REGION`; repeat it for several")
-	flags.StringVar(&f.output, "output-file", "", "the `file` to write, - for standard output (default: that of -f)")
+	flags.StringArrayVar(&f.contexts, "context", nil, "kubeconfig `context` to include (repeatable; default: all)")
+	flags.StringVar(&f.Profile, "profile", profiles.Default, "database `profile`: "+strings.Join(regions.ProfileNames(), ", "))
+	flags.StringVar(&f.Name, "name", "", "`name` of the deployment")
+	flags.StringVar(&f.Namespace, "namespace", "", "`namespace` in each cluster (default: the deployment name)")
+	flags.StringVar(&f.Zone, "dns-zone", "", "DNS `zone` for the replicas' names")
+	flags.StringArrayVar(&f.Authorities, "dns-authority", nil, "`host:port` of an existing authoritative DNS server for the zone "+
+		"(repeatable)")
+	flags.StringVar(&f.Registry, "registry", "", "run a DNS server in every cluster, with images that you push to this `registry`, such "+
+		"as registry.example.com/team")
+	flags.StringVar(&f.Image, "image", "", "database container `image`, with a tag or digest")
+	flags.StringVar(&f.Issuer, "issuer", "", "`name` of the cert-manager ClusterIssuer to use in every cluster (default: quorate issues "+
+		"the certificates)")
+	flags.StringVar(&f.Base, "base", "./base", "kustomize `directory` with your own manifests, for the generic profile")
+	flags.IntVar(&f.Replicas, "replicas", 3, "number of replicas in each cluster")
+	flags.StringVar(&f.Size, "storage", "100Gi", "`size` of each replica's PVC")
+	flags.StringVar(&f.Class, "storage-class", "", "StorageClass `name` (default: one that exists in every cluster)")
+	flags.StringToStringVar(&f.Regions, "region", nil, "region of a cluster whose nodes have no region label, as `CONTEXT=REGION` "+
+		"(repeatable)")
+	flags.StringVar(&f.output, "output-file", "", "`file` to write, or - for standard output (default: the value of -f)")
 	return cmd
 }
 
@@ -85,15 +84,16 @@ func (a initCmd) init(ctx context.Context, f initFlags) error {
 		return existingFile(f.output)
 	}
 	if f.output == "-" && a.json() {
-		return failure.Invalid(errors.New("--output-file - and --output json both write to standard output: name a file"))
+		return failure.Invalid(errors.New("--output-file - and --output json both write to standard output: pass a file name to " +
+			"--output-file"))
 	}
 	if !slices.Contains(regions.ProfileNames(), f.Profile) {
-		return failure.Invalid(fmt.Errorf("--profile: no built-in profile is named %q (%s)", f.Profile,
-			regions.Suggest(f.Profile, regions.ProfileNames())))
+		return failure.Invalid(fmt.Errorf("--profile: unknown built-in profile %q (%s)", f.Profile, regions.Suggest(f.Profile,
+			regions.ProfileNames())))
 	}
 	if f.Issuer != "" && f.Profile == "generic" {
-		return failure.Invalid(errors.New("--issuer: quorate does not know which certificates the replicas of profile generic need: " +
-			"leave it out"))
+		return failure.Invalid(errors.New("--issuer is not supported with the generic profile, which does not define the replicas' " +
+			"certificates"))
 	}
 	contexts, err := a.session.Contexts(f.contexts)
 	if err != nil {
@@ -111,11 +111,11 @@ func (a initCmd) init(ctx context.Context, f initFlags) error {
 	}
 	proposal := discover.Propose(f.Choices, facts, silent)
 	if len(facts) == 0 {
-		return failure.Silent(fmt.Errorf("none of the kubeconfig contexts gave a usable answer (%s); nothing was written",
+		return failure.Silent(fmt.Errorf("cannot read the cluster of any kubeconfig context (%s); no file was written",
 			strings.Join(contexts, ", ")))
 	}
 	if len(proposal.Clusters) == 0 {
-		return failure.Invalid(fmt.Errorf("none of the clusters can be part of a topology; nothing was written:\n"+
+		return failure.Invalid(fmt.Errorf("none of the clusters can be used in a topology; no file was written:\n"+
 			"%s", view.LeftOutText(proposal.LeftOut)))
 	}
 	return a.writeProposal(f.output, proposal)
@@ -147,7 +147,7 @@ func (a initCmd) writeProposal(path string, p discover.Proposal) error {
 // incomplete returns the error for a proposal that is not valid yet. file is its name for a command line.
 func incomplete(what, file string, p discover.Proposal) error {
 	if n := len(p.Problems.Errors()); n > 0 {
-		err := failure.Invalid(fmt.Errorf("%s is written, but is not valid yet", what))
+		err := failure.Invalid(fmt.Errorf("%s was written, but is not valid yet", what))
 		return failure.Advise(err, fmt.Sprintf("fix the problems listed above, then run `quorate validate -f %s`", file))
 	}
 	return nil

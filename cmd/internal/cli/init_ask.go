@@ -31,9 +31,9 @@ type question struct {
 func (a initCmd) complete(ctx context.Context, c *discover.Choices) error {
 	manifests := c.Profile != "generic"
 	questions := []question{
-		{"--name", "name of the deployment", "db", "metadata.name", &c.Name, true},
-		{"--dns-zone", "DNS zone in which replicas have their names", "", "spec.dns.zone", &c.Zone, manifests},
-		{"--image", "image of " + c.Profile + ", with a tag or digest", "", "spec.image", &c.Image, manifests},
+		{"--name", "Deployment name", "db", "metadata.name", &c.Name, true},
+		{"--dns-zone", "DNS zone for the replicas' names", "", "spec.dns.zone", &c.Zone, manifests},
+		{"--image", "Container image for " + c.Profile + ", with a tag or digest", "", "spec.image", &c.Image, manifests},
 	}
 	var missing []string
 	for i := range questions {
@@ -53,7 +53,7 @@ func (a initCmd) complete(ctx context.Context, c *discover.Choices) error {
 		}
 	}
 	if len(missing) > 0 && !a.inTerminal {
-		return failure.Invalid(fmt.Errorf("init asks for missing values, but standard input is not a terminal: pass %s",
+		return failure.Invalid(fmt.Errorf("cannot prompt for missing values, because standard input is not a terminal: pass %s",
 			strings.Join(missing, ", ")))
 	}
 	return nil
@@ -66,10 +66,10 @@ func (a initCmd) chooseRegistry(ctx context.Context, f *initFlags) error {
 	served := len(f.Authorities) > 0 || f.Zone == ""
 	switch {
 	case f.Registry != "" && len(f.Authorities) > 0:
-		return failure.Invalid(errors.New("--registry is for name servers in the clusters, and --dns-authority for one that you have: " +
-			"leave one of them out"))
+		return failure.Invalid(errors.New("--registry (in-cluster DNS servers) and --dns-authority (your own DNS server) cannot be used " +
+			"together"))
 	case f.Registry != "" && f.Zone == "":
-		return failure.Invalid(errors.New("--registry: without a zone there are no names to answer: pass --dns-zone too, or leave it out"))
+		return failure.Invalid(errors.New("--registry configures in-cluster DNS servers and requires --dns-zone"))
 	case f.Registry != "":
 		f.Registry = bareRegistry(f.Registry)
 		if wrong := wrongRegistry(f.Registry); wrong != "" {
@@ -82,13 +82,13 @@ func (a initCmd) chooseRegistry(ctx context.Context, f *initFlags) error {
 }
 
 func (a initCmd) askForRegistry(ctx context.Context, answer *string) error {
-	const what = "registry that your clusters pull from, for a name server inside each of them"
+	const what = "Image registry for the in-cluster DNS servers"
 	for {
 		fmt.Fprintf(a.err, "%s, such as registry.example.com/team [none]: ", what)
 		text, err := a.readLine(ctx)
 		if err != nil {
-			return failure.Advise(fmt.Errorf("no answer to the question %q (%w): %w", what, err, errNotApproved),
-				"run the same command again and answer, or pass --registry")
+			return failure.Advise(fmt.Errorf("no input for the prompt %q (%w): %w", what, err, errNotApproved),
+				"re-run the command and answer the prompt, or pass --registry")
 		}
 		text = bareRegistry(text)
 		wrong := wrongRegistry(text)
@@ -108,8 +108,8 @@ func bareRegistry(text string) string {
 // wrongRegistry says why no image can be in a registry of this name; empty if one can.
 func wrongRegistry(registry string) string {
 	if _, err := reference.ParseNormalizedNamed(registry + "/quorate:v1"); err != nil {
-		return fmt.Sprintf("%s is not the name of a registry: write its host and the path in it, in lower case, such as "+
-			"registry.example.com/team", regions.InLine(registry))
+		return fmt.Sprintf("invalid registry %s: expected a lower-case host and path, such as registry.example.com/team",
+			regions.InLine(registry))
 	}
 	return ""
 }
@@ -124,8 +124,8 @@ func (a initCmd) askFor(ctx context.Context, q *question) error {
 		fmt.Fprintf(a.err, "%s: ", prompt)
 		text, err := a.readLine(ctx)
 		if err != nil {
-			err = fmt.Errorf("no answer to the question %q (%w): %w", q.text, err, errNotApproved)
-			return failure.Advise(err, "run the same command again and answer, or pass "+q.flag)
+			err = fmt.Errorf("no input for the prompt %q (%w): %w", q.text, err, errNotApproved)
+			return failure.Advise(err, "re-run the command and answer the prompt, or pass "+q.flag)
 		}
 		text = cmp.Or(text, q.otherwise)
 		if wrong := wrongAnswer(q.field, text); wrong != "" {

@@ -21,10 +21,10 @@ func lockCommand(a *app) *cobra.Command {
 	c := lockCmd{a}
 	return &cobra.Command{
 		Use:   "lock",
-		Short: "Show which run keeps others out of the clusters",
-		Long: "While quorate changes a deployment it has a lock in every cluster, so that a second run cannot interfere. lock shows\n" +
-			"which run has it, and since when it was not renewed. A run that died keeps others out for 30 seconds at most; on the\n" +
-			"machine where it ran, the next one goes on at once.",
+		Short: "Show which run holds the deployment lock",
+		Long: "Show which run holds the deployment lock, and when the lock was last renewed.\n\n" +
+			"While quorate changes a deployment, it holds a Lease in every cluster to prevent concurrent runs. The lock of a crashed " +
+			"run expires within 30 seconds. A new run on the same machine takes it over immediately.",
 		Example: "  quorate lock\n  quorate lock --output json",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.show(cmd.Context()) },
@@ -49,9 +49,10 @@ func unlockCommand(a *app) *cobra.Command {
 	c := lockCmd{a}
 	cmd := &cobra.Command{
 		Use:   "unlock RUN",
-		Short: "Free the lock of a run that is dead",
-		Long: "unlock frees the lock that `quorate lock` shows as taken by RUN, so that the next run need not wait until it expires. It\n" +
-			"first looks for some seconds whether that run still renews it: then it is alive, and unlock refuses (exit 11).",
+		Short: "Release the lock of a crashed run",
+		Long: "Release the deployment lock held by RUN, so that the next run does not have to wait for it to expire. `quorate lock` " +
+			"shows the run ID.\n\nunlock first watches the lock for a few seconds. If the run is still renewing it, unlock changes " +
+			"nothing and exits with code 11.",
 		Example: "  quorate unlock 20261220T124016Z-df9659",
 		Args:    oneRun,
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.unlock(cmd.Context(), args[0]) },
@@ -62,8 +63,8 @@ func unlockCommand(a *app) *cobra.Command {
 
 func oneRun(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%d runs are given, and one is needed", len(args))),
-			"take its name from `quorate lock`")
+		return failure.Advise(failure.Invalid(fmt.Errorf("expected one run ID, got %d arguments", len(args))),
+			"pass the run ID shown by `quorate lock`")
 	}
 	return nil
 }
@@ -73,9 +74,9 @@ func (a lockCmd) unlock(ctx context.Context, run string) error {
 	switch where := strings.Join(clusters, ", "); {
 	case len(clusters) == 0:
 	case a.session.DryRun:
-		fmt.Fprintf(a.out, "%s: would no longer be locked by run %s; nothing was changed\n", where, run)
+		fmt.Fprintf(a.out, "%s: would release the lock of run %s (dry run)\n", where, run)
 	default:
-		fmt.Fprintf(a.out, "%s: no longer locked by run %s\n", where, run)
+		fmt.Fprintf(a.out, "%s: released the lock of run %s\n", where, run)
 	}
 	return err
 }

@@ -23,15 +23,15 @@ func manCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:    "man DIRECTORY",
 		Hidden: true,
-		Short:  "Write a man page for every command",
-		Long: "man writes a man page for every command into a directory, and makes the directory if it is missing. With\n" +
-			"--markdown it writes Markdown instead, and removes the pages of commands that no longer exist. The pages contain no\n" +
-			"date and no version: the same commands always give the same bytes.",
+		Short:  "Generate a man page for every command",
+		Long: "Generate a man page for every command in DIRECTORY, which is created if it does not exist.\n\n" +
+			"With --markdown, the command writes Markdown instead, and removes the pages of commands that no longer exist. The output " +
+			"is reproducible: the pages contain no date or version.",
 		Example: "  quorate man /usr/local/share/man/man1\n  quorate man --markdown docs/reference/commands",
 		Args:    oneDirectory,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := writePages(cmd.Root(), args[0], markdown); err != nil {
-				return fmt.Errorf("write the pages of all commands into %s: %w", args[0], err)
+				return fmt.Errorf("write the command reference to %s: %w", args[0], err)
 			}
 			return nil
 		},
@@ -42,7 +42,7 @@ func manCommand() *cobra.Command {
 
 func oneDirectory(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return failure.Invalid(fmt.Errorf("%s needs the name of one directory, got %d", cmd.CommandPath(), len(args)))
+		return failure.Invalid(fmt.Errorf("%s expects one directory, got %d arguments", cmd.CommandPath(), len(args)))
 	}
 	return nil
 }

@@ -29,9 +29,9 @@ func writeNew(dir string, files map[string][]byte) error {
 		case err != nil:
 			problems = multierror.Append(problems, err)
 		case !bytes.Equal(there, files[name]):
-			problems = multierror.Append(problems, fmt.Errorf("%s already exists and differs from what runs now; move it away, or choose "+
-				"another --output-dir; or, if the file is right, run `quorate apply -f %s`",
-				path, filepath.Join(dir, "topology.yaml")))
+			problems = multierror.Append(problems, fmt.Errorf("%s already exists and differs from the running database: move it, or "+
+				"choose another --output-dir; to roll out the existing file instead, run `quorate apply -f %s`", path,
+				filepath.Join(dir, "topology.yaml")))
 		}
 	}
 	problems = multierror.Append(problems, strangers(filepath.Join(dir, "base"), files)...)
@@ -41,7 +41,7 @@ func writeNew(dir string, files map[string][]byte) error {
 	for _, name := range missing {
 		path := filepath.Join(dir, filepath.FromSlash(name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return fmt.Errorf("make the directory of %s: %w", path, err)
+			return fmt.Errorf("create the directory for %s: %w", path, err)
 		}
 		if err := writeFile(path, files[name]); err != nil {
 			return err
@@ -72,8 +72,8 @@ func strangers(base string, files map[string][]byte) []error {
 		}
 		relative, err := filepath.Rel(filepath.Dir(base), path)
 		if _, ours := files[filepath.ToSlash(relative)]; !ours && strings.HasSuffix(path, ".yaml") {
-			errs = append(errs, fmt.Errorf("%s already exists and does not belong to the database that runs now: move it away, or choose "+
-				"another --output-dir", path))
+			errs = append(errs, fmt.Errorf("%s already exists and is not part of the running database: move it, or choose another "+
+				"--output-dir", path))
 		}
 		return err
 	})

@@ -39,28 +39,29 @@ func nextStep(err error) string {
 		return next
 	}
 	if run {
-		return "fix the cause, then run the same command again: it continues from what is there now"
+		return "fix the cause, then re-run the command to resume"
 	}
-	return "run the same command again; with --log-level debug it prints more details"
+	return "re-run the command; add --log-level debug for more details"
 }
 
 // nextByKind checks the more specific kinds first, since several errors may be joined.
 func nextByKind(err error) string {
 	switch {
 	case errors.Is(err, errNotApproved):
-		return "to go ahead, run the same command again and answer yes, or pass --auto-approve"
+		return "to proceed, re-run the command and confirm at the prompt, or pass --auto-approve"
 	case is[*kube.Held](err):
-		return "wait until that run has ended, then run the same command again; `quorate status` shows who has the lock. A run that only " +
-			"waits for a window or for a person can be interrupted where it runs: it has no replica down"
+		return "wait for the other run to finish, then re-run the command; `quorate status` shows who holds the lock. If the other run " +
+			"is only waiting for a maintenance window, an approval or `quorate resume`, it has no replica down and can be safely " +
+			"interrupted"
 	case is[*kube.LeaseLost](err):
-		return "another run has taken the lock: check it with `quorate status`, wait until it has ended, then run the same command again"
+		return "another run now holds the lock (see `quorate status`); wait for it to finish, then re-run the command"
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, context.Canceled):
-		return "run the same command again to continue"
+		return "re-run the command to resume"
 	case is[failure.UnsafePlan](err):
-		return "fix what is refused above, then run the same command again"
+		return "resolve the refusals listed above, then re-run the command"
 	case is[failure.UnreachableClusters](err), is[*kube.Unreachable](err):
-		return "check that each cluster named above answers (`kubectl --context CONTEXT get --raw /readyz`)" +
-			" and that you have the right to read there; then run the same command again"
+		return "check that each cluster listed above is reachable (`kubectl --context CONTEXT get --raw /readyz`) and that you have " +
+			"read access, then re-run the command"
 	}
 	return nextForInput(err)
 }
@@ -70,9 +71,9 @@ func nextForInput(err error) string {
 	var path *fs.PathError
 	switch {
 	case errors.As(err, &topology):
-		return fmt.Sprintf("fix %s; `quorate validate -f %s` shows what is left", topology.File, topology.File)
+		return fmt.Sprintf("fix %s, then check it with `quorate validate -f %s`", topology.File, topology.File)
 	case is[failure.InvalidInput](err):
-		return "correct that, then run the same command again"
+		return "fix the error above, then re-run the command"
 	case errors.As(err, &path):
 		return nextForPath(path)
 	}
@@ -81,14 +82,14 @@ func nextForInput(err error) string {
 
 // nextForPath says what to do about a file or a directory that cannot be used.
 func nextForPath(err *fs.PathError) string {
-	check := "that %s can be used and that its disk has room"
+	check := "that %s is accessible and its disk has free space"
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		check = "the path %s"
 	case errors.Is(err, fs.ErrPermission):
-		check = "that this user has the right to use %s"
+		check = "that you have permission to access %s"
 	}
-	return fmt.Sprintf("check "+check+", then run the same command again", err.Path)
+	return fmt.Sprintf("check "+check+", then re-run the command", err.Path)
 }
 
 // nextForAddress says what to do about an address on which the process cannot listen. flag is the flag that sets it.
@@ -97,9 +98,9 @@ func nextForAddress(err error, flag string) string {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return "stop the program that uses this address, or choose another address with " + flag
 	case errors.Is(err, syscall.EACCES):
-		return "choose a port from 1024 with " + flag + ", or run this as a user who may listen on lower ports"
+		return "choose port 1024 or higher with " + flag + ", or run as a user that may bind privileged ports"
 	}
-	return "choose an address of this machine with " + flag
+	return "set " + flag + " to a local address of this machine"
 }
 
 func is[T error](err error) bool {

@@ -41,5 +41,5 @@ func (o *output) incomplete() error {
 	if o.lost == nil {
 		return nil
 	}
-	return fmt.Errorf("standard output is not complete: %w", o.lost)
+	return fmt.Errorf("failed to write to standard output: %w", o.lost)
 }

@@ -26,10 +26,10 @@ func pauseCommand(a *app) *cobra.Command {
 	c := peopleCmd{a}
 	cmd := &cobra.Command{
 		Use: "pause", SuggestFor: []string{"rollout pause"},
-		Short: "Have all runs wait before they take another replica down",
-		Long: "pause makes every run of the deployment wait, the one that is under way and those that start later: none takes a\n" +
-			"replica down or adds one until `quorate resume`. What has begun is finished first. A run waits for seven days at most.\n\n" +
-			pauseAndRemovals,
+		Short: "Pause rollouts before the next replica is changed",
+		Long: "Pause the current run and all later runs of the deployment.\n\n" +
+			"Steps in progress finish first. After that, no run stops or adds a replica until you run `quorate resume`. A paused run " +
+			"waits for up to seven days.\n\n" + pauseAndRemovals,
 		Example: "  quorate pause",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.pause(cmd.Context(), true) },
@@ -42,8 +42,9 @@ func resumeCommand(a *app) *cobra.Command {
 	c := peopleCmd{a}
 	cmd := &cobra.Command{
 		Use: "resume", SuggestFor: []string{"rollout resume"},
-		Short:   "Let the runs continue that wait because of `quorate pause`",
-		Long:    "resume ends what `quorate pause` began, once most clusters have heard it. A run that waits goes on within some seconds.",
+		Short: "Resume paused rollouts",
+		Long: "Resume the runs that `quorate pause` has paused.\n\nThe change takes effect once a majority of clusters have recorded " +
+			"it. A waiting run continues within a few seconds.",
 		Example: "  quorate resume",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.pause(cmd.Context(), false) },
@@ -57,9 +58,9 @@ func (a peopleCmd) pause(ctx context.Context, on bool) error {
 	if len(heard) == 0 {
 		return err
 	}
-	text := "Runs may go on."
+	text := "Resumed: paused runs will continue."
 	if on {
-		text = "Paused: no run takes a replica down or adds one until `quorate resume`.\n" + pauseAndRemovals
+		text = "Paused: no run will stop or add a replica until you run `quorate resume`.\n" + pauseAndRemovals
 	}
 	if a.session.DryRun {
 		text = wouldHear(heard, text)
@@ -72,14 +73,15 @@ func approveCommand(a *app) *cobra.Command {
 	c := peopleCmd{a}
 	cmd := &cobra.Command{
 		Use:   "approve REGION...",
-		Short: "Let the run that is under way go on in a region that waits for you",
-		Long: "In the regions that rollout.approve lists, a run waits for an approval before it takes the first replica down. approve\n" +
-			"gives it, from any machine, once most clusters have heard it. It counts for this run alone. A run waits for seven days\n" +
-			"at most.",
+		Short: "Approve the current rollout for a region",
+		Long: "Allow the current run to proceed in the given regions.\n\n" +
+			"In each region listed in rollout.approve, a run waits for approval before it stops the first replica, for up to seven " +
+			"days. You can approve from any machine. The approval takes effect once a majority of clusters have recorded it, and " +
+			"applies only to the current run.",
 		Example: "  quorate approve eu-central",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return failure.Advise(failure.Invalid(errors.New("no region is named")), "name one that rollout.approve lists")
+				return failure.Advise(failure.Invalid(errors.New("no region specified")), "specify a region listed in rollout.approve")
 			}
 			return nil
 		},
@@ -94,7 +96,7 @@ func (a peopleCmd) approve(ctx context.Context, names []string) error {
 	if len(heard) == 0 {
 		return err
 	}
-	text := fmt.Sprintf("Run %s may go on in %s.", regions.InLine(run), strings.Join(names, ", "))
+	text := fmt.Sprintf("Run %s is approved to proceed in %s.", regions.InLine(run), strings.Join(names, ", "))
 	if a.session.DryRun {
 		text = wouldHear(heard, text)
 	}
@@ -104,10 +106,11 @@ func (a peopleCmd) approve(ctx context.Context, names []string) error {
 
 // dryRunFlag adds --dry-run to a command without a plan.
 func dryRunFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "say what would change in which cluster, and change nothing")
+	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "show what would change without changing anything")
 }
 
 // wouldHear says what a dry run has not written, and where.
 func wouldHear(clusters []string, text string) string {
-	return fmt.Sprintf("Nothing was changed; %s would hear: %s", strings.Join(clusters, ", "), text)
+	return fmt.Sprintf("Dry run: nothing was changed in %s. Without --dry-run, the result would be:\n%s", strings.Join(clusters, ", "),
+		text)
 }

@@ -23,15 +23,15 @@ func planCommand(a *app) *cobra.Command {
 	var o planOptions
 	cmd := &cobra.Command{
 		Use:   "plan [FILE]",
-		Short: "Show what apply would do, step by step, and which failures the system survives meanwhile",
-		Long: "plan asks every cluster (by a server-side dry run; nothing is changed) and prints the steps in their order:\n" +
-			"why each is needed, which replicas it takes down, and which failures the system survives meanwhile.",
-		Example: "  quorate plan\n" +
-			"  quorate plan --offline                    # a first installation; no cluster is contacted\n" +
-			"  quorate plan -o bank.plan                 # save it for a review; to run it: quorate apply bank.plan\n" +
-			"  quorate plan --read-only                  # for users who may only read; it says what it cannot see\n" +
-			"  quorate plan --detailed-exitcode --output json  # 0: nothing to do, 2: changes",
-		Args: atMostOne("one topology"),
+		Short: "Show the changes that apply would make, step by step",
+		Long: "Show the changes that `quorate apply` would make. Nothing is changed.\n\n" +
+			"plan compares the topology with every cluster, using server-side dry runs, and prints the steps in order. For each step it " +
+			"shows why the step is needed, which replicas it takes down, and which failures the database tolerates while it runs.",
+		Example: "  quorate plan\n\n  # Plan a first installation without contacting any cluster\n  quorate plan --offline\n\n" +
+			"  # Save the plan for review; run it with `quorate apply bank.plan`\n  quorate plan -o bank.plan\n\n" +
+			"  # Plan with read-only permissions; the plan lists what was not checked\n  quorate plan --read-only\n\n" +
+			"  # Exit with code 2 if there are changes\n  quorate plan --detailed-exitcode --output json",
+		Args: atMostOne("at most one topology file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.namedTopology(cmd, args); err != nil {
 				return err
@@ -44,14 +44,14 @@ func planCommand(a *app) *cobra.Command {
 			return c.plan(cmd.Context(), o)
 		},
 	}
-	cmd.Flags().BoolVar(&o.offline, "offline", false, "plan a first installation, without contacting any cluster")
-	cmd.Flags().BoolVar(&o.detailed, "detailed-exitcode", false, "exit 2 if there are changes, 0 if there are none")
-	cmd.Flags().BoolVar(&a.wishes.ReadOnly, "read-only", false, "only read from the clusters (GET, no dry run): the plan sees less, and "+
-		"cannot be run")
+	cmd.Flags().BoolVar(&o.offline, "offline", false, "plan a first installation without contacting any cluster")
+	cmd.Flags().BoolVar(&o.detailed, "detailed-exitcode", false, "exit with code 2 if there are changes, and 0 if there are none")
+	cmd.Flags().BoolVar(&a.wishes.ReadOnly, "read-only", false, "use only GET requests, without dry runs; the plan is less complete and "+
+		"cannot be applied")
 	planFlags(cmd, a)
 	backupCommandFlag(cmd)
 	reportFlag(cmd)
-	cmd.Flags().StringVarP(&o.save, "out", "o", "", "save the plan in `file` (mode 0600), for: quorate apply FILE")
+	cmd.Flags().StringVarP(&o.save, "out", "o", "", "save the plan to this `file` (mode 0600), to run with quorate apply FILE")
 	return cmd
 }
 
@@ -65,9 +65,9 @@ type planOptions struct {
 func (a planCmd) check(o planOptions) error {
 	switch {
 	case a.wishes.ReadOnly && o.offline:
-		return failure.Invalid(errors.New("--read-only reads the clusters, but --offline contacts none: remove one of them"))
+		return failure.Invalid(errors.New("--read-only and --offline cannot be used together"))
 	case a.wishes.ReadOnly && o.save != "":
-		return failure.Invalid(errors.New("a plan made with --read-only cannot be run, so it cannot be saved: remove --read-only or -o"))
+		return failure.Invalid(errors.New("a --read-only plan cannot be saved or applied: remove --read-only or -o"))
 	}
 	if o.save != "" {
 		if err := mayWritePlan(o.save); err != nil {

@@ -40,9 +40,9 @@ func readPlanFile(file string) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read the saved plan: %w", err)
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is %w, so it is not a saved plan", file, errNotRegular)
+		return nil, fmt.Errorf("cannot read saved plan %s: %w", file, errNotRegular)
 	case info.Size() > planLimit:
-		return nil, fmt.Errorf("%s has %d bytes, too many for a saved plan", file, info.Size())
+		return nil, fmt.Errorf("%s is too large to be a saved plan (%d bytes)", file, info.Size())
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -56,13 +56,13 @@ func readPlanFile(file string) ([]byte, error) {
 func checkPlanName(file string) error {
 	switch file {
 	case "":
-		return errors.New("-o needs the name of the file in which the plan is saved: add it, or remove -o")
+		return errors.New("-o requires a file name for the saved plan: specify one, or remove -o")
 	case "-":
-		return errors.New("a plan is saved in a file that only its owner can read, not written to standard output: name a file with -o; " +
-			"to print the plan: quorate plan --output json")
+		return errors.New("a saved plan must be written to a file that only its owner can read, not to standard output: pass a file " +
+			"name to -o, or print the plan with `quorate plan --output json`")
 	case "json", "text", "yaml", "wide":
-		return fmt.Errorf("-o saves the plan in a file; to print it as JSON: quorate plan --output json; to save it in a file of this "+
-			"name: -o ./%s", file)
+		return fmt.Errorf("for plan, -o sets the file in which to save the plan, not the output format: use `quorate plan --output "+
+			"json` to print JSON, or `-o ./%s` to save to a file with this name", file)
 	}
 	return nil
 }
@@ -80,10 +80,10 @@ func mayWritePlan(file string) error {
 	case err != nil:
 		return failure.Invalid(fmt.Errorf("save the plan: %w", err))
 	case !info.Mode().IsRegular():
-		return failure.Invalid(fmt.Errorf("%s is not a regular file; name another one with -o", file))
+		return failure.Invalid(fmt.Errorf("%s is not a regular file; choose another path with -o", file))
 	}
 	if _, err := readPlan(file); errors.Is(err, planner.ErrNotSaved) || info.Size() > planLimit {
-		return failure.Invalid(fmt.Errorf("%s already exists and is not a saved plan; remove it, or name another file with -o", file))
+		return failure.Invalid(fmt.Errorf("%s already exists and is not a saved plan; remove it, or choose another path with -o", file))
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func writePlan(file string, saved *planner.Saved) error {
 		err = atomicfile.SyncDir(filepath.Dir(file))
 	}
 	if err != nil {
-		return fmt.Errorf("save the plan in %s: %w", file, err)
+		return fmt.Errorf("save the plan to %s: %w", file, err)
 	}
 	return nil
 }

@@ -31,18 +31,16 @@ func preflightCommand(a *app) *cobra.Command {
 	var o preflightOptions
 	cmd := &cobra.Command{
 		Use:   "preflight",
-		Short: "Check whether the clusters can run the deployment; nothing is changed",
-		Long: "preflight checks every cluster: its version, the rights of your credentials, StorageClasses, zones, room for the\n" +
-			"replicas that are not placed yet, quotas and limits. It also compares the clusters' versions, pod address ranges and\n" +
-			"clocks. A check fails if the deployment would certainly fail; if that is in doubt or cannot be checked, it is a\n" +
-			"warning. Nothing is changed in any cluster.\n" +
-			"\n" +
-			"With --probe-image it also checks the network from inside. For a minute or two a small pod runs in every cluster; it\n" +
-			"opens TCP connections to the pods in all other clusters at the database's ports, and looks up names. With\n" +
-			"--probe-replicas a replica that already runs does this; its image must have bash. The pods are removed at the end,\n" +
-			"also after an interrupt; if this process dies, the clusters remove them.\n" +
-			"\n" +
-			"Exit codes: 0 nothing failed (there may be warnings), 12 something failed, 17 a cluster cannot be reached.",
+		Short: "Check that the clusters can run the deployment",
+		Long: "Check that the clusters can run the deployment, without changing them.\n\n" +
+			"For each cluster, preflight checks the Kubernetes version, your RBAC permissions, StorageClasses, availability zones, " +
+			"capacity for unscheduled replicas, quotas and limits. It also compares versions, pod address ranges and clocks across " +
+			"clusters. A check fails only if the deployment is certain to fail. Uncertain results and checks that cannot run are " +
+			"warnings.\n\nWith --probe-image, preflight also tests the network from inside the clusters. It runs a small pod in each " +
+			"cluster for a minute or two, which resolves DNS names and opens TCP connections to the probe pods in the other clusters on " +
+			"the database's ports. The pods are deleted afterwards, even if the command is interrupted or killed. With " +
+			"--probe-replicas, a running replica performs the tests instead; its image must include bash.\n\n" +
+			"Exit codes: 0 if no check failed (there may be warnings), 12 if a check failed, 17 if a cluster is unreachable.",
 		Example: "  quorate preflight\n" +
 			"  quorate preflight --output json\n" +
 			"  quorate preflight --probe-image registry.example.com/quorate:v1.0.0\n" +
@@ -51,11 +49,10 @@ func preflightCommand(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.preflight(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.mode, "mode", string(access.Apply), "what you want to do with these credentials: "+modeNames())
-	flags.StringVar(&o.probe.Image, "probe-image", "", "check the network from a short-lived pod in every cluster, with this `image` of "+
-		"quorate")
-	flags.BoolVar(&o.probe.Replicas, "probe-replicas", false, "check the network from a running replica in every cluster")
-	flags.DurationVar(&o.probe.Within, "probe-timeout", time.Minute, "how long the pods of --probe-image may run")
+	flags.StringVar(&o.mode, "mode", string(access.Apply), "operation for which to check your permissions: "+modeNames())
+	flags.StringVar(&o.probe.Image, "probe-image", "", "test the network from a temporary pod in each cluster, using this quorate `image`")
+	flags.BoolVar(&o.probe.Replicas, "probe-replicas", false, "test the network from a running replica in each cluster")
+	flags.DurationVar(&o.probe.Within, "probe-timeout", time.Minute, "maximum run time of the --probe-image pods")
 	cmd.MarkFlagsMutuallyExclusive("probe-image", "probe-replicas")
 	return cmd
 }
@@ -63,10 +60,10 @@ func preflightCommand(a *app) *cobra.Command {
 func (a preflightCmd) preflight(ctx context.Context, o preflightOptions) error {
 	mode := access.Mode(o.mode)
 	if !slices.Contains(access.Modes(), mode) {
-		return failure.Invalid(fmt.Errorf("--mode %q is not known; the modes are: %s", mode, modeNames()))
+		return failure.Invalid(fmt.Errorf("unknown --mode %q; valid modes: %s", mode, modeNames()))
 	}
 	if o.probe.Within < time.Second || o.probe.Within > netcheck.Longest {
-		return failure.Invalid(fmt.Errorf("--probe-timeout %s is out of range: it must be from 1s to %s", o.probe.Within,
+		return failure.Invalid(fmt.Errorf("--probe-timeout %s is out of range: must be between 1s and %s", o.probe.Within,
 			netcheck.Longest))
 	}
 	w, err := a.session.Open(ctx)
@@ -97,8 +94,8 @@ func (a preflightCmd) preflight(ctx context.Context, o preflightOptions) error {
 	case session.Silence(observed) != nil:
 		return session.Silence(observed)
 	case preflight.Worst(found) == preflight.Failed:
-		return failure.Advise(failure.Unsafe(errors.New("the clusters cannot run the deployment yet; the failed checks are above "+
-			"(nothing was changed)")), "fix what failed, then run `quorate preflight` again")
+		return failure.Advise(failure.Unsafe(errors.New("preflight failed: the clusters cannot run the deployment; see the failed "+
+			"checks above (nothing was changed)")), "fix the failed checks, then re-run `quorate preflight`")
 	}
 	return nil
 }

@@ -12,8 +12,7 @@ const runBackupCommand = "run-backup-command"
 
 // backupCommandFlag adds the flag to a command that may only look at a plan although the plan depends on backups.
 func backupCommandFlag(cmd *cobra.Command) {
-	cmd.Flags().Bool(runBackupCommand, false, "also where nothing is changed, run the program that the topology names in "+
-		"rollout.backupCommand")
+	cmd.Flags().Bool(runBackupCommand, false, "run the program in rollout.backupCommand even when only planning")
 }
 
 // programs lets a command run the programs that the topology names, if it runs the plan or if the operator allows it.

@@ -18,7 +18,7 @@ func (a *app) ask(ctx context.Context, question string) error { return a.askFor(
 func (a *app) askFor(ctx context.Context, question, wanted string) error {
 	text, err := a.answer(ctx, question)
 	if err == nil && wanted != "yes" && strings.EqualFold(text, "yes") {
-		fmt.Fprintln(a.err, "The answer has to be the name, so that nobody gives it by habit.")
+		fmt.Fprintln(a.err, "'yes' is not accepted here. Type the name to confirm.")
 		text, err = a.answer(ctx, question)
 	}
 	if err == nil && text != wanted {

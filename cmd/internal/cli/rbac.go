@@ -26,33 +26,31 @@ func rbacCommand(a *app) *cobra.Command {
 	var o rbacOptions
 	cmd := &cobra.Command{
 		Use:   "rbac",
-		Short: "Print the RBAC objects with the least rights for one use of quorate",
-		Long: "rbac prints, for each cluster, a Role and a RoleBinding in the deployment's namespace, and a ClusterRole and a\n" +
-			"ClusterRoleBinding for the few rights outside of it. The rights follow from the topology and the overlays; a comment\n" +
-			"says what each rule is for. No cluster is contacted. The namespace must exist before you apply the Role.\n" +
-			"\n" +
-			"Modes: read-only (status; plan --read-only), plan (with server-side dry runs, which the API server\n" +
-			"authorizes like writes), apply, drill, destroy, destroy-data (destroy --delete-data), preflight, probe (preflight\n" +
-			"with checks from inside pods), dns-serve (dns serve outside the clusters; dns records, plan and apply), dns-sync,\n" +
-			"dns-verify, dns-stub (dns stub, which writes to the DNS in kube-system), sql.\n" +
-			"\n" +
-			"Mode volumes comes in addition to apply or destroy-data: it lets a run keep the disks that replicas give up, and\n" +
-			"delete them. It may change every PersistentVolume of the cluster, so no other mode has these rights.\n" +
-			"\n" +
-			"Mode resize comes in addition to apply: it lets a run enlarge volumes, and make the StatefulSets anew around their\n" +
-			"pods, which a new size or class of storage takes.",
-		Example: "  quorate rbac --mode apply --cluster use1 --user jane | kubectl --context use1 apply -f -\n" +
-			"  quorate rbac --mode read-only --group watchers\n" +
-			"  quorate rbac --mode apply --service-account ci:deployer --cluster use1",
+		Short: "Print least-privilege RBAC manifests for running quorate",
+		Long: "Print the least-privilege RBAC manifests for one way of using quorate. No cluster is contacted.\n\n" +
+			"For each cluster, the output has a Role and RoleBinding in the deployment's namespace, and a ClusterRole and " +
+			"ClusterRoleBinding for the few permissions outside it. The rules are derived from the topology and its overlays, and a " +
+			"comment explains each rule. The namespace must exist before you apply the Role.\n\n--mode selects the commands to allow:\n" +
+			"\n    read-only     status, plan --read-only\n    plan          plan (server-side dry runs need write permissions)\n" +
+			"    apply         apply\n    drill         drill\n    destroy       destroy\n    destroy-data  destroy --delete-data\n" +
+			"    preflight     preflight\n    probe         preflight with network tests from pods\n" +
+			"    dns-serve     dns serve outside the clusters; dns records, plan, apply\n    dns-sync      dns sync\n" +
+			"    dns-verify    dns verify\n    dns-stub      dns stub (writes the DNS configuration in kube-system)\n" +
+			"    sql           sql\n\nGrant the mode volumes in addition to apply or destroy-data, to retain and delete the PVs of " +
+			"removed replicas. It allows changing every PersistentVolume in the cluster, so no other mode includes it.\n\n" +
+			"Grant the mode resize in addition to apply, to change the storage size or StorageClass. It allows expanding PVCs and " +
+			"recreating StatefulSets without deleting their pods.",
+		Example: "  quorate rbac --mode read-only --group watchers\n  quorate rbac --mode apply --service-account ci:deployer --cluster " +
+			"use1\n  quorate rbac --mode apply --cluster use1 --user jane \\\n    | kubectl --context use1 apply -f -",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.rbac(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.mode, "mode", string(access.Apply), "what the user, group or ServiceAccount will do: "+modeNames())
-	flags.StringVar(&o.cluster, "cluster", "", "print only the objects of this `cluster` (default: all)")
-	flags.StringVar(&o.user, "user", "", "who gets the rights: the `name` of a user, as the clusters know it")
-	flags.StringVar(&o.group, "group", "", "who gets the rights: the `name` of a group")
-	flags.StringVar(&o.account, "service-account", "", "who gets the rights: a ServiceAccount, as `namespace:name`")
+	flags.StringVar(&o.mode, "mode", string(access.Apply), "operation to grant permissions for: "+modeNames())
+	flags.StringVar(&o.cluster, "cluster", "", "print only the manifests for this `cluster` (default: all)")
+	flags.StringVar(&o.user, "user", "", "`name` of the Kubernetes user to grant the permissions to")
+	flags.StringVar(&o.group, "group", "", "`name` of the group to grant the permissions to")
+	flags.StringVar(&o.account, "service-account", "", "ServiceAccount to grant the permissions to, as `namespace:name`")
 	cmd.MarkFlagsMutuallyExclusive("user", "group", "service-account")
 	return cmd
 }
@@ -68,14 +66,14 @@ func modeNames() string {
 func (a rbacCmd) rbac(ctx context.Context, o rbacOptions) error {
 	mode := access.Mode(o.mode)
 	if !slices.Contains(access.Modes(), mode) {
-		return failure.Invalid(fmt.Errorf("--mode %q is not known; the modes are: %s", o.mode, modeNames()))
+		return failure.Invalid(fmt.Errorf("unknown --mode %q; valid modes: %s", o.mode, modeNames()))
 	}
 	subject, err := o.subject()
 	if err != nil {
 		return failure.Invalid(err)
 	}
 	if a.json() {
-		return failure.Invalid(errors.New("rbac prints YAML: remove --output json"))
+		return failure.Invalid(errors.New("rbac prints only YAML: remove --output json"))
 	}
 	d, err := a.session.Load(ctx)
 	if err != nil {
@@ -97,7 +95,7 @@ func (a rbacCmd) rbac(ctx context.Context, o rbacOptions) error {
 		fmt.Fprintf(&out, "# cluster %s\n%s", c.Name, access.Manifest(mode, site, access.Needs(mode, site), subject))
 	}
 	if _, err := a.files.Write(out.Bytes()); err != nil {
-		return fmt.Errorf("print the rights: %w", err)
+		return fmt.Errorf("print the RBAC manifests: %w", err)
 	}
 	return nil
 }
@@ -111,9 +109,9 @@ func (o rbacOptions) subject() (access.Subject, error) {
 	case o.account != "":
 		namespace, name, ok := strings.Cut(o.account, ":")
 		if !ok || namespace == "" || name == "" {
-			return access.Subject{}, fmt.Errorf("--service-account %q is not of the form namespace:name", o.account)
+			return access.Subject{}, fmt.Errorf("--service-account %q is invalid: expected namespace:name", o.account)
 		}
 		return access.Subject{Kind: "ServiceAccount", Name: name, Namespace: namespace}, nil
 	}
-	return access.Subject{}, errors.New("it is not said who gets the rights: pass --user, --group or --service-account")
+	return access.Subject{}, errors.New("no RBAC subject specified: pass --user, --group or --service-account")
 }

@@ -20,7 +20,7 @@ import (
 type regionCmd struct{ *app }
 
 func regionCommand(a *app) *cobra.Command {
-	return groupCommand("region", "Empty a region in good order, and bring it back", regionEvacuateCommand(a), regionRestoreCommand(a))
+	return groupCommand("region", "Evacuate or restore a region", regionEvacuateCommand(a), regionRestoreCommand(a))
 }
 
 // evacuateOptions are the flags of region evacuate.
@@ -34,19 +34,19 @@ func regionEvacuateCommand(a *app) *cobra.Command {
 	var o evacuateOptions
 	cmd := &cobra.Command{
 		Use:   "evacuate REGION",
-		Short: "End the replicas of a region in good order, and keep them away until the region is restored",
-		Long: "evacuate is for a region that is about to go, or that you no longer trust. Whoever leads there hands over to another\n" +
-			"region, then the replicas end and their names are withdrawn. Their disks stay. It begins only while all is well, and is\n" +
-			"refused where the others would have no quorum.\n\n" +
-			"From then on no command starts replicas there, until `quorate region restore REGION`. `quorate apply` goes on in the\n" +
-			"other regions, as far as the quorum allows. After an interruption or a crash run the same command again.",
+		Short: "Gracefully stop all replicas in a region",
+		Long: "Gracefully stop all replicas in a region, for example before a planned outage or when the region is unreliable.\n\n" +
+			"evacuate transfers leadership to another region, terminates the replicas, and removes their DNS records. Their PVCs are " +
+			"kept. It starts only if the deployment is healthy, and is refused if the remaining replicas would have no quorum.\n\n" +
+			"No command starts replicas in the region until you run `quorate region restore REGION`. `quorate apply` still updates the " +
+			"other regions, as far as the quorum allows. After an interruption or crash, re-run the command to resume.",
 		Example: "  quorate region evacuate eu --dry-run\n  quorate region evacuate eu",
-		Args:    exactlyOne("the name of one region"),
+		Args:    exactlyOne("exactly one region name"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.evacuate(cmd.Context(), args[0], o) },
 	}
 	changeFlags(cmd, &o.consent)
-	dryRunShows(cmd, "show the plan, and how it goes on a model, and change nothing")
-	cmd.Flags().BoolVar(&o.unavailable, "expect-unavailable", false, "go on where the database is not expected to survive it")
+	dryRunShows(cmd, "show the plan and its simulated outcome without changing anything")
+	cmd.Flags().BoolVar(&o.unavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
 	return cmd
 }
 
@@ -55,12 +55,12 @@ func regionRestoreCommand(a *app) *cobra.Command {
 	var how consent
 	cmd := &cobra.Command{
 		Use:   "restore REGION",
-		Short: "Bring an evacuated region back",
-		Long: "restore starts the replicas of an evacuated region again, one at a time, on the disks that they had. What was changed\n" +
-			"elsewhere meanwhile is done there too: it is an `apply` that includes the region. After an interruption or a crash run\n" +
-			"the same command again.",
+		Short: "Start the replicas of an evacuated region again",
+		Long: "Start the replicas of an evacuated region, one at a time, with their existing PVCs.\n\n" +
+			"restore is an apply that includes the region, so it also rolls out the changes made in other regions since the evacuation. " +
+			"After an interruption or crash, re-run the command to resume.",
 		Example: "  quorate region restore eu\n  quorate region restore eu --auto-approve",
-		Args:    exactlyOne("the name of one region"),
+		Args:    exactlyOne("exactly one region name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkRegion(cmd.Context(), c.app, args[0]); err != nil {
 				return err
@@ -86,7 +86,7 @@ func checkRegion(ctx context.Context, a *app, name string) error {
 		known = append(known, r.Name)
 	}
 	if !slices.Contains(known, name) {
-		return failure.Invalid(fmt.Errorf("the topology has no region %q: %s", name, regions.Suggest(name, known)))
+		return failure.Invalid(fmt.Errorf("region %q not found in the topology: %s", name, regions.Suggest(name, known)))
 	}
 	return nil
 }

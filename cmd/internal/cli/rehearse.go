@@ -32,15 +32,15 @@ type rehearseOptions struct {
 func (o rehearseOptions) check(cmd *cobra.Command, args []string) error {
 	switch {
 	case o.restart < time.Second || o.restart > time.Hour:
-		return fmt.Errorf("--restart %s: a replica restarts within 1s to 1h", o.restart)
+		return fmt.Errorf("--restart-time %s is out of range: must be between 1s and 1h", o.restart)
 	case cmd.Flags().Changed("replace") && !strings.Contains(o.replace, "/"):
-		return errors.New("--replace needs one replica as `quorate status` names it, such as use1/bank-2")
+		return errors.New("--replace requires one replica as CLUSTER/POD, such as use1/bank-2")
 	case o.replace != "" && (cmd.Flags().Changed("from") || len(args) > 0):
-		return errors.New("--replace starts from what the topology describes: leave out --from and the plan")
+		return errors.New("--replace starts from the current topology and cannot be combined with --from or a saved plan")
 	case cmd.Flags().Changed("from") && len(args) > 0:
-		return errors.New("a saved plan knows what it starts from: leave out --from, or the plan")
+		return errors.New("--from cannot be combined with a saved plan, which already contains the starting state")
 	case cmd.Flags().Changed("from") && o.from == "":
-		return errors.New("--from names no file: name a topology, or leave it out to start from empty clusters")
+		return errors.New("--from is empty: specify a topology file, or omit the flag to start from empty clusters")
 	}
 	return o.checkLoss(cmd)
 }
@@ -48,13 +48,13 @@ func (o rehearseOptions) check(cmd *cobra.Command, args []string) error {
 func (o rehearseOptions) checkLoss(cmd *cobra.Command) error {
 	switch {
 	case cmd.Flags().Changed("lose") && o.lose == "":
-		return errors.New("--lose names nothing: name a region, a zone, a replica, or quorate")
+		return errors.New("--lose is empty: specify a region, an availability zone, a replica, or quorate")
 	case o.lose != "" && o.everyLoss:
-		return errors.New("--every-loss tries what --lose names too: leave out one of them")
+		return errors.New("--lose and --every-loss cannot be used together")
 	case cmd.Flags().Changed("outage-duration") && o.lose == "" && !o.everyLoss:
-		return errors.New("--away says how long something is lost: add --lose or --every-loss")
+		return errors.New("--outage-duration requires --lose or --every-loss")
 	case o.away < time.Second || o.away > longestLoss:
-		return fmt.Errorf("--away %s: something is lost for 1s to %s", o.away, longestLoss)
+		return fmt.Errorf("--outage-duration %s is out of range: must be between 1s and %s", o.away, longestLoss)
 	}
 	return nil
 }
@@ -71,28 +71,28 @@ func rehearseCommand(a *app) *cobra.Command {
 	var losses []string
 	cmd := &cobra.Command{
 		Use:   "rehearse [PLAN]",
-		Short: "Run a plan on a model of the clusters: how it goes, how long it takes, what may fail meanwhile",
-		Long: "rehearse runs what apply would run, with the same engine, on a model of the topology's clusters. It needs no\n" +
-			"cluster and no rights, changes nothing, and hours pass in a second. It starts from empty clusters; with --from, from\n" +
-			"those that another topology file describes; with a PLAN that `quorate plan -o PLAN` saved, from what that plan found.\n" +
-			"The model has the replicas' controllers, names and database; what it cannot know is how long your replicas take to\n" +
-			"restart (--restart), and what is special about your clusters: see `quorate preflight`.\n\n" +
-			"--replace rehearses `quorate replace` instead: the deployment runs as the topology describes it, and one disk is lost.\n\n" +
-			"--lose loses something meanwhile, and starts the same command again until everything is well: a region or a zone by its\n" +
-			"name, a replica (use1/bank-0), its node (node:use1/bank-0), or the machine that runs quorate (quorate). STEP is the ID or\n" +
-			"the number of a step in the plan; without it, the loss comes when it does the most harm. --every-loss tries each of them\n" +
-			"at each step, and shows the worst moment of each.",
-		Example: "  quorate rehearse                              # an installation from nothing\n" +
-			"  git show main:topology.yaml > before.yaml\n" +
-			"  quorate rehearse --from before.yaml           # an upgrade, or more or fewer replicas, before it is merged\n" +
-			"  quorate rehearse bank.plan                    # a saved plan\n" +
-			"  quorate rehearse --replace use1/bank-2        # a replica whose disk is lost gets a new one\n" +
-			"  quorate rehearse --from before.yaml --lose eu # the same, and region eu is lost at the worst moment\n" +
-			"  quorate rehearse --from topology.yaml --every-loss   # what may happen while nothing changes",
-		Args: atMostOne("a file that `quorate plan -o FILE` saved"),
+		Short: "Simulate a rollout or a failure without touching any cluster",
+		Long: "Simulate a rollout to see its steps, duration and fault tolerance.\n\n" +
+			"rehearse runs the same engine as apply against simulated clusters. It needs no cluster access, changes nothing, and " +
+			"simulates hours in about a second. By default it starts from empty clusters. With --from, it starts from the state that " +
+			"another topology file describes. With a PLAN saved by `quorate plan -o PLAN`, it starts from the state recorded in that " +
+			"plan.\n\nThe simulator covers the StatefulSet controllers, DNS and the database. It cannot know how long your replicas " +
+			"take to restart (set --restart-time), or how your clusters are configured (use `quorate preflight`).\n\n" +
+			"--replace simulates `quorate replace` instead: the deployment matches the topology, and one replica loses its volume.\n\n" +
+			"--lose injects a simulated failure, and re-runs the command until the deployment has recovered. LOSS is the name of a " +
+			"region or availability zone, a replica (use1/bank-0), a replica's node (node:use1/bank-0), or the machine that runs " +
+			"quorate (quorate). STEP is the ID or number of a plan step; by default, the failure occurs at the worst possible step. " +
+			"--every-loss simulates each failure at each step, and shows the worst case for each failure.",
+		Example: "  # Simulate a new installation\n  quorate rehearse\n\n  # Simulate an upgrade or a scaling change before merging it\n" +
+			"  git show main:topology.yaml > before.yaml\n  quorate rehearse --from before.yaml\n\n" +
+			"  # Simulate the same change with an outage of region eu at the worst step\n" +
+			"  quorate rehearse --from before.yaml --lose eu\n\n  # Simulate a saved plan\n  quorate rehearse bank.plan\n\n" +
+			"  # Simulate replacing a replica that has lost its volume\n  quorate rehearse --replace use1/bank-2\n\n" +
+			"  # Simulate every failure in steady state\n  quorate rehearse --from topology.yaml --every-loss",
+		Args: atMostOne("at most one saved plan"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(losses) > 1 {
-				return failure.Invalid(errors.New("--lose is there more than once: one thing is lost in a rehearsal"))
+				return failure.Invalid(errors.New("--lose can be specified only once: each simulation injects one failure"))
 			}
 			o.lose = strings.Join(losses, "")
 			if err := o.check(cmd, args); err != nil {
@@ -101,12 +101,13 @@ func rehearseCommand(a *app) *cobra.Command {
 			return afterRehearsal(c.rehearse(cmd.Context(), o, strings.Join(args, "")))
 		},
 	}
-	cmd.Flags().StringVar(&o.from, "from", "", "start from what this topology `FILE` describes")
-	cmd.Flags().StringVar(&o.replace, "replace", "", "lose the disk of replica `CLUSTER/POD`, and replace it")
-	cmd.Flags().DurationVar(&o.restart, "restart-time", 30*time.Second, "how long a replica is away when it is restarted")
-	cmd.Flags().StringArrayVar(&losses, "lose", nil, "lose `LOSS[@STEP]` meanwhile: a region, a zone, a replica, its node, or quorate")
-	cmd.Flags().BoolVar(&o.everyLoss, "every-loss", false, "try every loss at every step, and show the worst of each")
-	cmd.Flags().DurationVar(&o.away, "outage-duration", 10*time.Minute, "how long a region, a zone or a node is lost")
+	cmd.Flags().StringVar(&o.from, "from", "", "start from the state that this topology `FILE` describes")
+	cmd.Flags().StringVar(&o.replace, "replace", "", "simulate replacing replica `CLUSTER/POD` after it loses its volume")
+	cmd.Flags().DurationVar(&o.restart, "restart-time", 30*time.Second, "simulated time that a replica takes to restart")
+	cmd.Flags().StringArrayVar(&losses, "lose", nil, "simulate the failure `LOSS[@STEP]`: a region, a zone, a replica, its node, or "+
+		"quorate")
+	cmd.Flags().BoolVar(&o.everyLoss, "every-loss", false, "simulate every failure at every step, and show the worst case of each")
+	cmd.Flags().DurationVar(&o.away, "outage-duration", 10*time.Minute, "simulated duration of a region, zone or node outage")
 	skipDataVolumeChecksFlag(cmd, a)
 	return cmd
 }
@@ -150,7 +151,7 @@ func (a rehearseCmd) rehearse(ctx context.Context, o rehearseOptions, planFile s
 }
 
 func notEnded(ctx context.Context) error {
-	return fmt.Errorf("the rehearsal did not end: %w", context.Cause(ctx))
+	return fmt.Errorf("the simulation did not finish: %w", context.Cause(ctx))
 }
 
 func (a rehearseCmd) narrator(model *fleet.Fleet, plan *planner.Plan, o rehearseOptions) *view.Rehearsal {
@@ -168,9 +169,8 @@ func modelled(plan *planner.Plan) *planner.Plan {
 // noteNameServer notes what the model hides: it answers the replicas' names itself.
 func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
 	if refusal, missing := planner.NoNameServer(topology); missing {
-		plan.Notes = append(plan.Notes, fmt.Sprintf("the model answers the replicas' names, and so does a sandbox; other clusters need "+
-			"someone who does, or the plan is refused (%s): %s",
-			refusal.Code, refusal.Hint))
+		plan.Notes = append(plan.Notes, fmt.Sprintf("DNS is provided by the simulator (as in a sandbox); real clusters need a DNS "+
+			"server for the replicas' names, or the plan is refused (%s): %s", refusal.Code, refusal.Hint))
 	}
 }
 
@@ -178,12 +178,12 @@ func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
 func afterRehearsal(err error) error {
 	switch {
 	case exitCode(err) == ExitAborted:
-		return failure.Advise(err, "run the same command again; it starts from the beginning")
+		return failure.Advise(err, "re-run the command; the simulation restarts from the beginning")
 	case !is[*rollout.Stopped](err):
 		return err
 	}
-	return failure.Advise(err, "fix the cause in the topology, or say with --restart how long your replicas take; then run the same "+
-		"command again")
+	return failure.Advise(err, "fix the cause in the topology, or set --restart-time to your replicas' actual restart time, then re-run "+
+		"the command")
 }
 
 // faults returns an error with the rules that the engine broke on the model.
@@ -192,6 +192,6 @@ func faults(model *fleet.Fleet) error {
 	if len(broken) == 0 {
 		return nil
 	}
-	return fmt.Errorf("quorate broke a rule of its own in this rehearsal: do not run this plan, and report it with the topology: %s",
-		strings.Join(broken, "; "))
+	return fmt.Errorf("quorate violated one of its safety rules in this simulation; do not apply this plan, and report the bug with "+
+		"your topology file: %s", strings.Join(broken, "; "))
 }

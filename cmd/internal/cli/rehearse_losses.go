@@ -136,7 +136,8 @@ func stuck(outcomes ...fleet.Outcome) error {
 	var errs []error
 	for _, o := range outcomes {
 		if o.Stuck != "" {
-			errs = append(errs, fmt.Errorf("when %s was lost and back, the same command did not end well: %s", o.Loss.Title(), o.Stuck))
+			errs = append(errs, fmt.Errorf("after the simulated loss and recovery of %s, re-running the command did not succeed: %s",
+				o.Loss.Title(), o.Stuck))
 		}
 	}
 	return errors.Join(errs...)
@@ -151,8 +152,8 @@ func stepNamed(plan *planner.Plan, name string) (string, error) {
 		return name, nil
 	}
 	if len(plan.Steps) == 0 {
-		return "", errors.New("there is nothing to do, so there is no step: leave out @" + name)
+		return "", errors.New("the plan has no steps: remove @" + name)
 	}
-	return "", fmt.Errorf("the plan has no step %q: name one of its %d steps by number or ID, as `quorate rehearse --output json` "+
-		"shows them", name, len(plan.Steps))
+	return "", fmt.Errorf("step %q not found in the plan: specify a step number from 1 to %d, or a step ID from `quorate rehearse "+
+		"--output json`", name, len(plan.Steps))
 }

@@ -71,8 +71,8 @@ func (a rehearseCmd) scene(ctx context.Context, o rehearseOptions, planFile stri
 		return scene{}, err
 	}
 	if n := len(d.Topology.Replicas()); n > mostRehearsed {
-		return scene{}, failure.Invalid(fmt.Errorf("%s has %d replicas, and at most %d can be rehearsed: rehearse the same change with "+
-			"fewer in each cluster", d.File, n, mostRehearsed))
+		return scene{}, failure.Invalid(fmt.Errorf("%s has %d replicas, but the simulator supports at most %d: simulate the same change "+
+			"with fewer replicas per cluster", d.File, n, mostRehearsed))
 	}
 	s := scene{wanted: d.Wanted(), restart: o.restart}
 	s.wanted.PromptsForRemoval = true // a rehearsal needs no --allow-removal
@@ -94,8 +94,8 @@ func (a rehearseCmd) scene(ctx context.Context, o rehearseOptions, planFile stri
 func (a rehearseCmd) sceneFrom(ctx context.Context, s *scene, file string) error {
 	data, err := session.ReadFile(ctx, file, a.session.AlsoRead...)
 	if err != nil {
-		return failure.Advise(fmt.Errorf("--from: %w", err), "name an earlier topology of this deployment with --from, as in `git show "+
-			"main:topology.yaml > before.yaml`")
+		return failure.Advise(fmt.Errorf("--from: %w", err), "pass an earlier version of the topology file to --from; to get one, run "+
+			"`git show main:topology.yaml > before.yaml`")
 	}
 	read, err := session.Parse(data, file)
 	if err != nil {
@@ -103,13 +103,13 @@ func (a rehearseCmd) sceneFrom(ctx context.Context, s *scene, file string) error
 	}
 	wanted := s.wanted.Topology
 	if was, is := read.Topology.Metadata.Name, wanted.Metadata.Name; was != is {
-		return failure.Invalid(fmt.Errorf("%s describes deployment %s, and %s deployment %s: name a former state of the same one", file,
-			was, a.settings.GetString("file"), is))
+		return failure.Invalid(fmt.Errorf("%s describes deployment %s, but %s describes deployment %s: --from must be an earlier "+
+			"topology of the same deployment", file, was, a.settings.GetString("file"), is))
 	}
 	if !slices.ContainsFunc(read.Topology.OrderedClusters(), func(c regions.Cluster) bool { return has(wanted, c.Name) }) {
-		return failure.Advise(failure.Unsafe(fmt.Errorf("%s and %s have no cluster in common: this would install a second, empty "+
-			"database beside the first", file, a.settings.GetString("file"))),
-			"name the clusters as before; to rehearse a new installation, leave out --from")
+		return failure.Advise(failure.Unsafe(fmt.Errorf("%s and %s have no cluster in common: this change would install a second, empty "+
+			"database alongside the existing one", file, a.settings.GetString("file"))),
+			"keep the existing cluster names; to simulate a new installation, omit --from")
 	}
 	d, err := a.session.Build(read)
 	if err != nil {
@@ -131,8 +131,8 @@ func (a rehearseCmd) savedScene(s *scene, d *session.Deployment, file string) er
 		return err
 	}
 	if name := s.wanted.Topology.Metadata.Name; saved.Deployment != name {
-		return failure.Invalid(fmt.Errorf("%s is a plan of deployment %s, and the topology describes %s: name the one that it was made "+
-			"from with -f", file, saved.Deployment, name))
+		return failure.Invalid(fmt.Errorf("%s is a plan for deployment %s, but the topology describes deployment %s: select the "+
+			"matching topology file with -f", file, saved.Deployment, name))
 	}
 	if moved := saved.MovedOffline(s.wanted); len(moved) > 0 {
 		return a.stale(file, moved)
@@ -140,7 +140,7 @@ func (a rehearseCmd) savedScene(s *scene, d *session.Deployment, file string) er
 	all, err := a.withRemovedClusters(d, saved)
 	if err != nil {
 		return failure.Advise(failure.Invalid(fmt.Errorf("simulate the clusters that %s removes: %w", file, err)),
-			"start from a topology that still has them: quorate rehearse --from FILE")
+			"start from a topology that still includes those clusters: quorate rehearse --from FILE")
 	}
 	if before, installed := fleet.Former(saved, all); installed {
 		s.before = &before
@@ -180,7 +180,7 @@ func bring(ctx context.Context, model *fleet.Fleet, in planner.Input, file strin
 		err = model.Bring(ctx, in, plan)
 	}
 	if err != nil {
-		return fmt.Errorf("bring the model to what %s describes: %w", file, errors.Join(err, faults(model)))
+		return fmt.Errorf("simulate the starting state from %s: %w", file, errors.Join(err, faults(model)))
 	}
 	return nil
 }

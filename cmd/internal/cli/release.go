@@ -23,18 +23,18 @@ func releaseCommand(a *app) *cobra.Command {
 	var takeBack bool
 	cmd := &cobra.Command{
 		Use:   "release [CLUSTER|REGION]...",
-		Short: "Let the StatefulSet controllers restart pods by themselves, or stop that again",
-		Long: "Normally quorate holds the partition of every StatefulSet at its replica count, so that pods do not restart when\n" +
-			"someone changes the template. release gives up this hold in the clusters and regions that you name, or in all. From\n" +
-			"then on each cluster's controller restarts pods by itself when the template changes: one after the other, but without\n" +
-			"regard to the other clusters. The command itself restarts no pod, and the number of replicas stays. `quorate status`\n" +
-			"shows which partitions are released. They stay released until you run release --take-back, or until a plan has to\n" +
-			"change that StatefulSet.",
-		Example: "  quorate release use1\n  quorate release --take-back us-east1 --auto-approve",
+		Short: "Hand rolling updates over to the StatefulSet controllers",
+		Long: "Release the rolling-update partition of the StatefulSets in the given clusters or regions (default: all).\n\n" +
+			"quorate normally pins each StatefulSet's partition at its replica count, so that a change to the pod template restarts no " +
+			"pods. After release, each cluster's StatefulSet controller rolls out template changes itself: one pod at a time, but " +
+			"without coordination across clusters. The command itself restarts no pod and keeps the replica count.\n\n" +
+			"`quorate status` shows which partitions are released. A partition stays released until you run `quorate release --undo`, " +
+			"or until a plan changes that StatefulSet.",
+		Example: "  quorate release use1\n  quorate release --undo us-east1 --auto-approve",
 		Args:    cobra.ArbitraryArgs,
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.release(cmd.Context(), args, takeBack, how) },
 	}
-	cmd.Flags().BoolVar(&takeBack, "undo", false, "hold the partition again, so that pods no longer restart by themselves")
+	cmd.Flags().BoolVar(&takeBack, "undo", false, "pin the partition again, so that template changes no longer restart pods automatically")
 	changeFlags(cmd, &how)
 	return cmd
 }
@@ -75,7 +75,7 @@ func clustersNamed(t *regions.Topology, names []string) ([]string, error) {
 	var problems *multierror.Error
 	for _, name := range names {
 		if !found[name] {
-			problems = multierror.Append(problems, fmt.Errorf("the topology has no cluster or region %q; it has: %s", name,
+			problems = multierror.Append(problems, fmt.Errorf("cluster or region %q not found in the topology; available: %s", name,
 				strings.Join(slices.Compact(known), ", ")))
 		}
 	}

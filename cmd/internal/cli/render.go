@@ -24,16 +24,16 @@ func renderCommand(a *app) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "render -o DIR",
-		Short: "Write the kustomize base and one overlay for each cluster",
-		Long: "render writes DIR/base and DIR/overlays/<cluster>. These are plain kustomize directories, which also work with\n" +
-			"kubectl apply -k, Argo CD or Flux. It removes only files that it wrote itself. It refuses a directory that has\n" +
-			"other files in it, or files of its own that were changed by hand.",
+		Short: "Generate a kustomize base and one overlay per cluster",
+		Long: "Generate the Kubernetes manifests as DIR/base and DIR/overlays/CLUSTER.\n\n" +
+			"The output is plain kustomize, which also works with `kubectl apply -k`, Argo CD and Flux. render deletes only files that " +
+			"it generated. It refuses to write to a directory that contains other files, or generated files that were edited manually.",
 		Example: "  quorate render -o rendered\n  kubectl kustomize rendered/overlays/use1",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.render(cmd.Context(), dir, force) },
 	}
-	cmd.Flags().StringVarP(&dir, "out", "o", "rendered", "the `directory` to write")
-	cmd.Flags().BoolVar(&force, "force", false, "overwrite files of quorate that were changed by hand")
+	cmd.Flags().StringVarP(&dir, "out", "o", "rendered", "output `directory`")
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite generated files that were edited manually")
 	return cmd
 }
 
@@ -50,7 +50,7 @@ func (a renderCmd) render(ctx context.Context, dir string, force bool) error {
 		if _, disk := errors.AsType[*fs.PathError](err); disk {
 			return err // a problem of the disk, not of the input
 		}
-		return failure.Advise(failure.Invalid(err), "do what is said of each file above, or name another directory with -o")
+		return failure.Advise(failure.Invalid(err), "resolve the problem with each file listed above, or choose another directory with -o")
 	}
 	view.Problems(a.err, a.narrationStyle(), d.File, d.Problems.Warnings())
 	directories := map[string]string{}

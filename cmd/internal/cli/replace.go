@@ -22,18 +22,19 @@ func replaceCommand(a *app) *cobra.Command {
 	var declaredLost string
 	cmd := &cobra.Command{
 		Use:   "replace CLUSTER/POD | --all",
-		Short: "Give a replica an empty disk, and make it a member again",
-		Long: "replace is for a replica whose disk is lost or damaged, or whose cluster was rebuilt. Its former member is taken out\n" +
-			"of the database, and it joins as a new one and gets its data from the others. The former disk is kept under another\n" +
-			"name: see `quorate volumes`. After an interruption or a crash run the same command again.\n\n" +
-			"With --all it moves the database to disks of another class or size, after `quorate apply --new-disks`: one replica\n" +
-			"after the other, each until the database is whole again.",
+		Short: "Replace a replica with a new member on an empty volume",
+		Long: "Replace a replica whose volume is lost or corrupted, or whose cluster was rebuilt.\n\n" +
+			"replace removes the old member from the database. The replica then joins as a new member with an empty volume, and copies " +
+			"its data from the other replicas. The old PV is retained under a different PVC name; see `quorate volumes`. After an " +
+			"interruption or crash, re-run the command to resume.\n\nWith --all, replace migrates the database to a new StorageClass or " +
+			"volume size, after `quorate apply --new-volumes-only`. It replaces one replica at a time, and waits for the data to be " +
+			"fully replicated before it continues.",
 		Example: "  quorate replace use1/bank-2 --dry-run\n  quorate replace use1/bank-2\n  quorate replace --all",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if all && len(args) == 0 || !all && len(args) == 1 && strings.Contains(args[0], "/") {
 				return nil
 			}
-			return failure.Invalid(fmt.Errorf("%s needs either one replica as `quorate status` names it, such as use1/bank-2, or --all",
+			return failure.Invalid(fmt.Errorf("%s requires either one replica as CLUSTER/POD, such as use1/bank-2, or --all",
 				cmd.CommandPath()))
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -43,7 +44,7 @@ func replaceCommand(a *app) *cobra.Command {
 			return c.replace(cmd.Context(), args, declaredLost, how)
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "every replica whose volume has another class or size than the topology says")
+	cmd.Flags().BoolVar(&all, "all", false, "replace every replica whose StorageClass or volume size differs from the topology")
 	cmd.Flags().StringVar(&declaredLost, "declare-lost", "", "declare the data of `CLUSTER/POD` lost, and replace it even without a "+
 		"quorum, if the database allows that; its PV is retained")
 	cmd.MarkFlagsMutuallyExclusive("all", "declare-lost")
@@ -75,8 +76,9 @@ func (a replaceCmd) planAll(ctx context.Context) (planned, error) {
 
 func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost string, how consent) error {
 	if declaredLost != "" && declaredLost != args[0] {
-		return failure.Advise(failure.Invalid(fmt.Errorf("--declare-lost names %q, but %q is to be replaced", declaredLost, args[0])),
-			"name the same replica in both places")
+		return failure.Advise(failure.Invalid(fmt.Errorf("--declare-lost %q does not match the replica to replace, %q", declaredLost,
+			args[0])),
+			"pass the same replica as the argument and to --declare-lost")
 	}
 	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
 		read, err := a.session.Declare(ctx)

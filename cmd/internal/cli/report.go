@@ -23,8 +23,8 @@ import (
 
 // reportFlag is the flag of every command that makes a plan.
 func reportFlag(cmd *cobra.Command) {
-	cmd.Flags().StringArray("report", nil, "write what was planned and done into `FILE` too, for people who were not there: .html, "+
-		".json, or .xml for JUnit (repeatable)")
+	cmd.Flags().StringArray("report", nil, "write a report of the plan and its result to `FILE`: .html, .json, or .xml for JUnit "+
+		"(repeatable)")
 }
 
 // reports are the files to which a command's report is written.
@@ -48,7 +48,7 @@ func (a *app) beginReport(cmd *cobra.Command) error {
 	}
 	if err := problems.ErrorOrNil(); err != nil {
 		return failure.Advise(failure.Invalid(fmt.Errorf("--report: %w", err)),
-			"name a file in a directory that exists, and that ends in "+strings.Join(report.Endings(), ", "))
+			"choose a file in an existing directory, with one of the extensions "+strings.Join(report.Endings(), ", "))
 	}
 	a.reports = reports{report.New(cmd.CommandPath(), Version, a.now), files}
 	return nil
@@ -56,14 +56,14 @@ func (a *app) beginReport(cmd *cobra.Command) error {
 
 func tryReport(file string) error {
 	if !slices.Contains(report.Endings(), ending(file)) {
-		return fmt.Errorf("%q does not end in %s", file, strings.Join(report.Endings(), ", "))
+		return fmt.Errorf("%q has an unsupported file extension; supported: %s", file, strings.Join(report.Endings(), ", "))
 	}
 	pending, err := atomicfile.Prepare(file, nil, nil)
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failed.Err // its path is that of a temporary file
 		}
-		return fmt.Errorf("%s cannot be written: %w", file, err)
+		return fmt.Errorf("cannot write %s: %w", file, err)
 	}
 	pending.Discard()
 	return nil
@@ -98,7 +98,7 @@ func replaceReport(file string, text []byte) error {
 // saveReport writes the report in case the run is killed. If that fails, there is only a note: the end of the command reports it.
 func (a *app) saveReport() {
 	if err := a.reports.save(); err != nil {
-		fmt.Fprintf(a.err, "note: %v; the run goes on\n", err)
+		fmt.Fprintf(a.err, "note: %v; the run continues\n", err)
 	}
 }
 

@@ -23,16 +23,17 @@ func restartCommand(a *app) *cobra.Command {
 	var instead bool
 	cmd := &cobra.Command{
 		Use: "restart [CLUSTER[/POD]]", SuggestFor: []string{"rollout restart"},
-		Short: "Restart replicas one at a time, and change nothing else",
-		Long: "restart deletes the pods of all replicas, of those of one cluster, or of one replica, one at a time. Each comes back\n" +
-			"as it was. Whoever leads hands over first, and the next replica waits until the database is healthy again, as in an\n" +
-			"update. After an interruption or a crash run the same command again: only those restart that have not yet.",
+		Short: "Perform a rolling restart of the replicas",
+		Long: "Restart all replicas, the replicas of one cluster, or a single replica, without changing their configuration.\n\n" +
+			"restart deletes one pod at a time. As in an update, it transfers leadership first, and waits for the database to be " +
+			"healthy before it restarts the next replica. After an interruption or crash, re-run the command: replicas that have " +
+			"already restarted are skipped.",
 		Example: "  quorate restart\n  quorate restart use1 --dry-run\n  quorate restart use1/bank-2",
-		Args:    atMostOne("the name of one cluster or one replica"),
+		Args:    atMostOne("at most one cluster or replica name"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.restart(cmd.Context(), args, instead, how) },
 	}
 	changeFlags(cmd, &how)
-	cmd.Flags().BoolVar(&instead, "abandon-previous", false, "give up restarts of something else that were begun and are not finished")
+	cmd.Flags().BoolVar(&instead, "abandon-previous", false, "abandon an unfinished restart of other replicas, and start this one instead")
 	expectNodesFlag(cmd, a)
 	return cmd
 }
@@ -68,7 +69,7 @@ func toRestart(t *regions.Topology, args []string) (planner.Restart, error) {
 	}
 	name, _, one := strings.Cut(args[0], "/")
 	if !slices.Contains(clusters, name) {
-		return planner.Restart{}, failure.Invalid(fmt.Errorf("the topology has no cluster %q; it has: %s", name,
+		return planner.Restart{}, failure.Invalid(fmt.Errorf("cluster %q not found in the topology; available clusters: %s", name,
 			strings.Join(clusters, ", ")))
 	}
 	if !one {
@@ -82,6 +83,6 @@ func toRestart(t *regions.Topology, args []string) (planner.Restart, error) {
 			replicas = append(replicas, r.ID.String())
 		}
 	}
-	return planner.Restart{}, failure.Invalid(fmt.Errorf("the topology has no replica %q; %s has: %s", args[0], name,
-		strings.Join(replicas, ", ")))
+	return planner.Restart{}, failure.Invalid(fmt.Errorf("replica %q not found in the topology; replicas in cluster %s: %s", args[0],
+		name, strings.Join(replicas, ", ")))
 }

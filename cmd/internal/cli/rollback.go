@@ -26,19 +26,21 @@ func rollbackCommand(a *app) *cobra.Command {
 	var how consent
 	cmd := &cobra.Command{
 		Use: "rollback", SuggestFor: []string{"undo", "rollout undo"},
-		Short: "Put back what an earlier run has left",
-		Long: "rollback takes the topology of the latest run that ended well with other replicas than those that are wanted now, as the\n" +
-			"clusters have it on record, shows the plan, and runs it like any other: one replica at a time, those first that do not\n" +
-			"start. It needs no backup, whatever rollout.requireBackup says. The same command once more goes no further back. With\n" +
-			"--to it goes back to the run that you name; `quorate history` lists them. A run of which too few clusters tell is asked\n" +
-			"about, in a terminal. Replicas that were added since are removed, and those that were removed come back with empty disks.\n" +
-			"A version of the database whose upgrade is final has no way back. Your topology file stays as it is. While it leads to\n" +
-			"pod templates that were taken back, `quorate apply` refuses it, unless you pass --again.",
+		Short: "Roll back to the topology of an earlier run",
+		Long: "Roll back to the topology of an earlier run, as recorded in the clusters.\n\n" +
+			"By default, the target is the latest successful run whose StatefulSets or replica counts differ from the current ones. " +
+			"Re-running the command does not roll back any further. Use --to to select another run from `quorate history`. If only a " +
+			"minority of clusters recorded the target run, you must confirm it in a terminal.\n\n" +
+			"rollback shows a plan and runs it like any other, one replica at a time, starting with replicas that fail to start. It " +
+			"ignores rollout.requireBackup. Replicas added since the target run are removed, and replicas removed since then rejoin " +
+			"with empty volumes. A finalized database upgrade cannot be rolled back.\n\n" +
+			"Your topology file is not modified. As long as it produces the pod templates that were rolled back, `quorate apply` " +
+			"refuses it unless you pass --reapply.",
 		Example: "  quorate rollback\n  quorate rollback --to 20260302T100000Z-0a1b2c --auto-approve",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.rollback(cmd.Context(), run, how) },
 	}
-	cmd.Flags().StringVar(&run, "to", "", "go back to what this `RUN` has left")
+	cmd.Flags().StringVar(&run, "to", "", "ID of the `RUN` to roll back to")
 	changeFlags(cmd, &how)
 	expectNodesFlag(cmd, a)
 	leaveClaimsFlag(cmd, a)
@@ -60,17 +62,19 @@ func (a rollbackCmd) rollback(ctx context.Context, run string, how consent) erro
 
 // planBack returns the plan of a rollback.
 func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way regions.WayBack) planned {
-	fmt.Fprintf(a.err, "back to what run %s of %s has left\n", regions.InLine(way.To.ID), way.To.Started.UTC().Format(time.RFC3339))
+	fmt.Fprintf(a.err, "rolling back to the topology of run %s (started %s)\n", regions.InLine(way.To.ID),
+		way.To.Started.UTC().Format(time.RFC3339))
 	plan := planner.Build(w.Input(observed))
 	for _, cluster := range w.LeftAlone {
-		plan.Notes = append(plan.Notes, cluster+" was in the topology of that run, and is not in the present one: nothing is changed there")
+		plan.Notes = append(plan.Notes, "cluster "+cluster+" is in the rollback target but not in the current topology, and is left "+
+			"unchanged")
 	}
 	for _, l := range plan.Leavers {
-		plan.Notes = append(plan.Notes, l.Name+" was added since that run: take it out of the topology file too")
+		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run being restored: also remove it from the topology file")
 	}
 	if len(w.Resized) > 0 {
-		plan.Notes = append(plan.Notes, "the topology file has other numbers of replicas, and the next apply would go by them: "+
-			"`quorate scale "+strings.Join(w.Resized, " ")+"` writes those of that run")
+		plan.Notes = append(plan.Notes, "the replica counts in the topology file differ from the rollback target, and the next apply "+
+			"would restore them; to update the file, run `quorate scale "+strings.Join(w.Resized, " ")+"`")
 	}
 	return planned{w, observed, plan}
 }
@@ -80,15 +84,15 @@ func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way 
 func (a *app) doubted(ctx context.Context, way regions.WayBack, approved bool) error {
 	run := regions.InLine(way.To.ID)
 	if approved || !a.inTerminal {
-		return failure.Advise(failure.Unsafe(fmt.Errorf("run %s may never have been: %s", run, way.Doubt)),
-			"look at it with `quorate history "+run+" --topology`; if it is right, run `quorate rollback --to "+run+
+		return failure.Advise(failure.Unsafe(fmt.Errorf("cannot verify that the recorded run %s is authentic: %s", run, way.Doubt)),
+			"review the run with `quorate history "+run+" --topology`; if it is correct, run `quorate rollback --to "+run+
 				"` in a terminal, without --auto-approve")
 	}
-	fmt.Fprintf(a.err, "Run %s of %s, by %s: %s. `quorate history %s --topology` shows what it wanted.\n",
-		run, way.To.Started.UTC().Format(time.RFC3339), regions.InLine(way.To.Who), way.Doubt, run)
-	err := a.askFor(ctx, "To go back to that all the same, type the run: ", way.To.ID)
+	fmt.Fprintf(a.err, "Cannot verify run %s (started %s by %s): %s. Review its topology with `quorate history %s --topology`.\n", run,
+		way.To.Started.UTC().Format(time.RFC3339), regions.InLine(way.To.Who), way.Doubt, run)
+	err := a.askFor(ctx, "To roll back to this run anyway, type its ID: ", way.To.ID)
 	if errors.Is(err, errNotApproved) {
-		return failure.Advise(err, "to go back to another run, name it with --to; `quorate history` lists them")
+		return failure.Advise(err, "to roll back to another run, pass its ID from `quorate history` to --to")
 	}
 	return err
 }
@@ -103,19 +107,20 @@ func (a *app) answered(ctx context.Context, w *session.Clusters, plan *planner.P
 		return a.adviseWayOut(ctx, w, stopped)
 	}
 	a.report(stopped)
-	fmt.Fprintln(a.err, "rollout.onFailure asks for a rollback")
+	fmt.Fprintln(a.err, "rolling back automatically, as configured in rollout.onFailure")
 	err := w.Back.Missing
 	if err != nil {
-		err = failure.Advise(err, "look at `quorate history`, and go back yourself: `quorate rollback`")
+		err = failure.Advise(err, "review `quorate history`, then roll back manually with `quorate rollback`")
 	} else {
 		err = goBackUnasked(ctx, a, w, w.Back.Way)
 	}
 	if err != nil {
 		next := nextStep(err)
 		if is[*rollout.Stopped](err) { // from now on the file that was applied is refused
-			next = "correct what stopped the rollback, then go on with it: `quorate rollback`"
+			next = "fix the cause of the rollback failure, then resume with `quorate rollback`"
 		}
-		return failure.Advise(errors.New("the run failed, and so did the rollback after it: "+err.Error()), next) // exits like the run
+		return failure.Advise(errors.New("the run failed, and the automatic rollback also failed: "+err.Error()),
+			next) // exits like the run
 	}
 	return failure.Advise(errRolledBack, retry)
 }
@@ -129,13 +134,13 @@ func (a *app) adviseWayOut(ctx context.Context, w *session.Clusters, stopped err
 	if err != nil || session.WayOut(ctx, a.session, w, observed) == nil {
 		return stopped
 	}
-	return failure.Advise(stopped, nextStep(stopped)+"; or put back what ran before: `quorate rollback`")
+	return failure.Advise(stopped, nextStep(stopped)+"; or revert the change with `quorate rollback`")
 }
 
 // noteWayOut does the same in a new plan.
 func (a *app) noteWayOut(ctx context.Context, w *session.Clusters, observed []planner.Observation, plan *planner.Plan) {
 	if out := session.WayOut(ctx, a.session, w, observed); out != nil {
-		plan.Notes = append(plan.Notes, "run "+regions.InLine(out.Failed)+" failed; to put back what ran before it: `quorate rollback`")
+		plan.Notes = append(plan.Notes, "run "+regions.InLine(out.Failed)+" failed; to revert its changes, run `quorate rollback`")
 	}
 }
 
@@ -160,8 +165,8 @@ func needsAPerson(plan *planner.Plan) error {
 	if plan.Summary.Removed+len(plan.Leavers) == 0 {
 		return nil
 	}
-	return failure.Advise(errors.New("it would remove replicas that were added since, and nobody was asked"),
-		"`quorate rollback` shows the plan, and asks")
+	return failure.Advise(errors.New("the rollback would remove newly added replicas, which requires manual approval"),
+		"run `quorate rollback` to review and approve the plan")
 }
 
 // wayBack returns the plan that does so.
@@ -176,8 +181,7 @@ func (a *app) wayBack(ctx context.Context, w *session.Clusters, way regions.WayB
 // goOnBack finishes a rollback that an earlier run began. The command then ends like one that rolled back by itself. A dry run
 // gets the plan that would do so.
 func (a *app) goOnBack(ctx context.Context, w *session.Clusters, way regions.WayBack, how consent) (planned, error) {
-	fmt.Fprintf(a.err, "run %s began to put back what was there before these pod templates, and did not finish: this goes on with it\n",
-		regions.InLine(way.To.ID))
+	fmt.Fprintf(a.err, "resuming the unfinished rollback of these pod templates to run %s\n", regions.InLine(way.To.ID))
 	if how.dryRun {
 		return a.wayBack(ctx, w, way)
 	}
@@ -185,7 +189,7 @@ func (a *app) goOnBack(ctx context.Context, w *session.Clusters, way regions.Way
 }
 
 // retry is the advice for a topology that was rolled back.
-const retry = "change the topology; to run it again as it is: `quorate apply --again`"
+const retry = "fix the topology, or retry the same change with `quorate apply --reapply`"
 
 // errRolledBack is the error of a command whose run failed and was rolled back.
-var errRolledBack = errors.New("the run failed, and what was there before it is back")
+var errRolledBack = errors.New("the run failed and was rolled back")

@@ -37,11 +37,12 @@ func (a *app) rootCommand() *cobra.Command {
 	p := a.process
 	root := &cobra.Command{
 		Use:   "quorate",
-		Short: "Deploy one stateful system over many Kubernetes clusters, and keep it quorate",
-		Long: "quorate turns a topology file into kustomize overlays for each cluster, names for every replica,\n" +
-			"and a plan with ordered steps. It runs the plan so that at every step the system still survives\n" +
-			"the failures that it promised to survive.",
-		Example:      "  quorate validate -f topology.yaml\n  quorate plan\n  quorate apply",
+		Short: "Run one database across multiple Kubernetes clusters and regions",
+		Long: "quorate runs one database across multiple Kubernetes clusters and regions.\n\n" +
+			"You describe the deployment in a topology file. quorate installs it, and rolls out changes in an order that preserves " +
+			"quorum. To upgrade the database, change spec.image in that file, then run `quorate plan` and `quorate apply`.",
+		Example: "  # Install a database\n  quorate init\n  quorate plan\n  quorate apply\n  quorate status\n\n" +
+			"  # Upgrade it, after changing spec.image in topology.yaml\n  quorate plan\n  quorate apply",
 		SilenceUsage: true, SilenceErrors: true,
 		Args: cobra.ArbitraryArgs, RunE: helpOrUnknown,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.configure(cmd) },
@@ -63,13 +64,13 @@ func (a *app) rootCommand() *cobra.Command {
 		return failure.Advise(failure.Invalid(err), advice)
 	})
 	flags := root.PersistentFlags()
-	flags.StringP("file", "f", defaultTopology, "the topology `file`")
+	flags.StringP("file", "f", defaultTopology, "topology `file`")
 	flags.String("kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, else ~/.kube/config)")
 	flags.StringP("output", "o", "text", "output `format`: text or json")
-	flags.Bool("no-color", false, "no colours (also: the NO_COLOR environment variable)")
-	flags.String("log-level", "warn", "how much to tell on standard error: debug, info, warn or error")
-	flags.String("config", "", "settings `file` (YAML) with defaults for these flags; QUORATE_* variables override it")
-	flags.String("state-dir", "", "`directory` of run journals (default: $XDG_STATE_HOME/quorate, else ~/.local/state/quorate)")
+	flags.Bool("no-color", false, "disable coloured output (or set NO_COLOR)")
+	flags.String("log-level", "warn", "log `level` on standard error: debug, info, warn or error")
+	flags.String("config", "", "YAML settings `file` with defaults for the global flags; QUORATE_* environment variables take precedence")
+	flags.String("state-dir", "", "`directory` for run journals (default: $XDG_STATE_HOME/quorate, else ~/.local/state/quorate)")
 	alsoReadFlag(flags)
 	root.AddCommand(
 		validateCommand(a), renderCommand(a), planCommand(a), applyCommand(a), statusCommand(a), dnsCommand(a),
@@ -100,13 +101,14 @@ func (a *app) configure(cmd *cobra.Command) error {
 		return err
 	}
 	if out := a.settings.GetString("output"); out != "text" && out != "json" {
-		return failure.Advise(failure.Invalid(fmt.Errorf("--output %q is not known; it must be text or json", out)),
-			"pass text or json; the value may also come from QUORATE_OUTPUT or the settings file")
+		return failure.Advise(failure.Invalid(fmt.Errorf("invalid --output %q: must be text or json", out)),
+			"pass text or json; the value can also be set by QUORATE_OUTPUT or the settings file")
 	}
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(a.settings.GetString("log-level"))); err != nil {
-		err := fmt.Errorf("--log-level %q is not known; it must be debug, info, warn or error", a.settings.GetString("log-level"))
-		return failure.Advise(failure.Invalid(err), "pass one of them; the value may also come from QUORATE_LOG_LEVEL or the settings file")
+		err := fmt.Errorf("invalid --log-level %q: must be debug, info, warn or error", a.settings.GetString("log-level"))
+		return failure.Advise(failure.Invalid(err), "pass a valid level; the value can also be set by QUORATE_LOG_LEVEL or the settings "+
+			"file")
 	}
 	a.log = slog.New(a.logHandler(cmd, level))
 	a.session = a.newSession(cmd.CommandPath())
@@ -139,7 +141,7 @@ func (a *app) readSettings(known *pflag.FlagSet) error {
 	invalid := func(err error, advice string) error {
 		return failure.Advise(failure.Invalid(fmt.Errorf("settings file %s: %w", path, err)), advice)
 	}
-	const correct = "correct that file, or name another one with --config or QUORATE_CONFIG"
+	const correct = "fix the settings file, or select another with --config or QUORATE_CONFIG"
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return invalid(err, correct)
@@ -150,8 +152,8 @@ func (a *app) readSettings(known *pflag.FlagSet) error {
 	}
 	for _, key := range file.AllKeys() {
 		if known.Lookup(key) == nil || key == alsoRead {
-			return invalid(explainRejected(fmt.Errorf("there is no setting %q", key), data),
-				"remove it from the file; `quorate --help` lists the flags that may be set there")
+			return invalid(explainRejected(fmt.Errorf("unknown setting %q", key), data),
+				"remove the setting; the file can set only the global flags listed by `quorate --help`, except --also-read")
 		}
 	}
 	warnInvisible(a.err, path, data)
@@ -164,7 +166,7 @@ func (a *app) json() bool { return a.settings.GetString("output") == "json" }
 func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		err := fmt.Errorf("%s takes no arguments, got %s", cmd.CommandPath(), strings.Join(args, " "))
-		return failure.Advise(failure.Invalid(err), fmt.Sprintf("remove them, or see `%s --help`", cmd.CommandPath()))
+		return failure.Advise(failure.Invalid(err), fmt.Sprintf("remove the arguments, or see `%s --help`", cmd.CommandPath()))
 	}
 	return nil
 }

@@ -24,24 +24,24 @@ func scaleCommand(a *app) *cobra.Command {
 	var how consent
 	cmd := &cobra.Command{
 		Use:   "scale REGION|CLUSTER[/POOL]=N ...",
-		Short: "Change the number of replicas in the topology file, then plan and apply",
-		Long: "scale changes the numbers in the topology file, and nothing else in it. Then it plans and applies like any other\n" +
-			"change. The file is written after the plan was shown and approved; if the plan is refused, the file stays as it was.\n" +
-			"If the run fails later, the file stays changed, since it says what you want: `quorate apply` continues from there.\n" +
-			"\n" +
-			"The number for a region with several clusters is their sum. Replicas are added where there are fewest and removed\n" +
-			"where there are most, so that none moves from one cluster to another. Those with the highest numbers are taken out of the\n" +
-			"database before they end, and their disks are kept: see `quorate volumes`.",
-		Example: "  quorate scale use1=5\n" +
-			"  quorate scale us-east1=6 europe-west1=6 --plan-only   # show the edit and the plan; change nothing\n" +
+		Short: "Scale the database up or down",
+		Long: "Change the replica counts in the topology file, then plan and apply the change.\n\n" +
+			"scale edits only the replica counts, and writes the file only after you approve the plan. If the plan is refused, the file " +
+			"is not changed. If the run fails, the file keeps the new counts; run `quorate apply` to resume.\n\n" +
+			"For a region with several clusters, N is the total. Replicas are added to the cluster with the fewest and removed from the " +
+			"cluster with the most, so no replica moves between clusters.\n\n" +
+			"When scaling down, the replicas with the highest ordinals are decommissioned before their pods are deleted. Their PVCs are " +
+			"retained; see `quorate volumes`.",
+		Example: "  quorate scale use1=5\n\n  # Show the edit and the plan for two regions, without changing anything\n" +
+			"  quorate scale us-east1=6 europe-west1=6 --plan-only\n\n  # Scale one pool, without a prompt\n" +
 			"  quorate scale use1/broker=9 --auto-approve",
 		Args: atLeastOneTarget,
 		RunE: func(cmd *cobra.Command, args []string) error { return c.scale(cmd.Context(), args, how) },
 	}
 	changeFlags(cmd, &how)
-	cmd.Flags().Lookup("auto-approve").Usage = "change the file and run without asking"
-	dryRunShows(cmd, "the same as --plan-only")
-	cmd.Flags().BoolVar(&how.dryRun, "plan-only", false, "show the edit and the plan, and change nothing")
+	cmd.Flags().Lookup("auto-approve").Usage = "update the topology file and apply the plan without a prompt"
+	dryRunShows(cmd, "same as --plan-only")
+	cmd.Flags().BoolVar(&how.dryRun, "plan-only", false, "show the edit and the plan without changing anything")
 	expectNodesFlag(cmd, a)
 	leaveClaimsFlag(cmd, a)
 	allowRemovalFlag(cmd, a)
@@ -53,7 +53,7 @@ func scaleCommand(a *app) *cobra.Command {
 
 func atLeastOneTarget(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return failure.Invalid(fmt.Errorf("%s needs REGION=N or CLUSTER=N, such as use1=5", cmd.CommandPath()))
+		return failure.Invalid(fmt.Errorf("%s requires REGION=N or CLUSTER=N, such as use1=5", cmd.CommandPath()))
 	}
 	return nil
 }
@@ -69,12 +69,12 @@ func (e topologyEdit) changed() bool { return !bytes.Equal(e.before, e.after) }
 
 func (a scaleCmd) scale(ctx context.Context, targets []string, how consent) error {
 	if how.approved && how.dryRun {
-		return failure.Invalid(errors.New("--auto-approve runs the plan, but --plan-only does not: remove one of them"))
+		return failure.Invalid(errors.New("--auto-approve and --plan-only cannot be used together"))
 	}
 	var e topologyEdit
 	written := false
 	err := a.change(ctx, change{
-		consent: how, question: "Change the file and run this plan? Only 'yes' does: ",
+		consent: how, question: "Update the topology file and apply this plan? Only 'yes' is accepted: ",
 		files: a.settings.GetString("file") + " was not changed",
 		plan: func(ctx context.Context) (p planned, err error) {
 			var d *session.Deployment
@@ -97,7 +97,7 @@ func (a scaleCmd) scale(ctx context.Context, targets []string, how consent) erro
 		},
 	})
 	if err != nil && written {
-		fmt.Fprintf(a.err, "%s stays changed, since it says what you want: `quorate apply` continues from there\n", e.file)
+		fmt.Fprintf(a.err, "%s keeps the new replica counts; run `quorate apply` to resume\n", e.file)
 	}
 	return err
 }
@@ -120,15 +120,15 @@ func (a scaleCmd) editReplicas(ctx context.Context, targets []string) (topologyE
 		return e, nil, failure.Invalid(err)
 	}
 	if e.after, err = edit.Apply(e.before, e.changes); err != nil {
-		return e, nil, failure.Invalid(fmt.Errorf("change %s: %w (the file was not changed)", e.file, err))
+		return e, nil, failure.Invalid(fmt.Errorf("edit %s: %w (the file was not changed)", e.file, err))
 	}
 	wanted, err := session.Parse(e.after, e.file)
 	switch {
 	case err != nil && len(problems.Errors()) > 0:
 		return e, nil, err // the file was invalid before the edit
 	case err != nil:
-		err := failure.Invalid(fmt.Errorf("with these numbers %w\n(the file was not changed)", err))
-		return e, nil, failure.Advise(err, "choose other numbers; or first change in the file what is named above")
+		err := failure.Invalid(fmt.Errorf("with the requested replica counts, %w\n(the file was not changed)", err))
+		return e, nil, failure.Advise(err, "choose different replica counts, or first change the topology fields listed above")
 	}
 	d, err := a.session.Build(wanted)
 	return e, d, err
@@ -156,6 +156,6 @@ func (a scaleCmd) write(e topologyEdit) (bool, error) {
 	if err := replaceFile(e.file, e.before, e.after); err != nil {
 		return false, err
 	}
-	fmt.Fprintf(a.err, "%s was changed\n", e.file)
+	fmt.Fprintf(a.err, "updated %s\n", e.file)
 	return true, nil
 }

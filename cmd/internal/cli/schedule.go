@@ -27,12 +27,13 @@ type scheduledRun struct {
 }
 
 func (s *scheduleOptions) flags(cmd *cobra.Command, name, namespace string) {
-	cmd.Flags().StringVar(&s.cron, "cron", "", "`when` it runs, as a CronJob has it: '0 9 * * 1' is every Monday at 9 (needed)")
-	cmd.Flags().StringVar(&s.timeZone, "time-zone", "", "the time `zone` of --cron, such as Europe/Berlin (default: that of the "+
-		"cluster's kube-controller-manager, mostly UTC)")
-	cmd.Flags().StringVar(&s.name, "name", "", "the `name` of the objects, for a second schedule of one deployment (default: "+name+")")
-	cmd.Flags().StringVar(&s.image, "image", "", "the `image` of quorate in your registry (needed)")
-	cmd.Flags().StringVar(&s.namespace, "namespace", namespace, "the `name` of the namespace in which it runs")
+	cmd.Flags().StringVar(&s.cron, "cron", "", "CronJob `schedule`, such as '0 9 * * 1' for Mondays at 09:00 (required)")
+	cmd.Flags().StringVar(&s.timeZone, "time-zone", "", "time `zone` for --cron, such as Europe/Berlin (default: the "+
+		"kube-controller-manager's, usually UTC)")
+	cmd.Flags().StringVar(&s.name, "name", "", "`name` of the generated objects; set it to add a second schedule for a deployment "+
+		"(default: "+name+")")
+	cmd.Flags().StringVar(&s.image, "image", "", "quorate container `image` in your registry (required)")
+	cmd.Flags().StringVar(&s.namespace, "namespace", namespace, "`namespace` of the CronJob")
 }
 
 // longestCronJob is the longest possible name of a CronJob: its controller appends eleven characters for each Job.
@@ -44,24 +45,25 @@ func (s scheduleOptions) check() error {
 		problems = multierror.Append(problems, fmt.Errorf("--cron: %w", err))
 	}
 	if s.image == "" {
-		problems = multierror.Append(problems, errors.New("--image is missing: `make dist` builds one, for your registry"))
+		problems = multierror.Append(problems, errors.New("--image is required: build the quorate image with `make dist`, and push it "+
+			"to your registry"))
 	} else if _, err := reference.ParseNormalizedNamed(s.image); err != nil {
 		problems = multierror.Append(problems, fmt.Errorf("--image %q: %w", s.image, err))
 	}
 	if len(validation.IsDNS1123Label(s.namespace)) > 0 {
-		problems = multierror.Append(problems, fmt.Errorf("--namespace %q is no name for a namespace: use lower-case letters, digits and "+
-			"hyphens", s.namespace))
+		problems = multierror.Append(problems, fmt.Errorf("--namespace %q is not a valid namespace name: use lower-case letters, digits "+
+			"and hyphens", s.namespace))
 	}
 	if s.name != "" && (len(validation.IsDNS1123Label(s.name)) > 0 || len(s.name) > longestCronJob) {
-		problems = multierror.Append(problems, fmt.Errorf("--name %q is no name for a CronJob: use at most %d lower-case letters, digits "+
-			"and hyphens", s.name, longestCronJob))
+		problems = multierror.Append(problems, fmt.Errorf("--name %q is not a valid CronJob name: use at most %d lower-case letters, "+
+			"digits and hyphens", s.name, longestCronJob))
 	}
 	return problems.ErrorOrNil()
 }
 
 func checkTimeZone(zone string) error {
 	if _, err := time.LoadLocation(zone); err != nil || regions.IsLocalZone(zone) {
-		return fmt.Errorf("--time-zone %q is none that Kubernetes takes: write a name such as Europe/Berlin", zone)
+		return fmt.Errorf("--time-zone %q is not a valid CronJob time zone: use an IANA name such as Europe/Berlin", zone)
 	}
 	return nil
 }
@@ -69,9 +71,9 @@ func checkTimeZone(zone string) error {
 // printSchedule prints the objects, and says where to apply them and what they need.
 func (a *app) printSchedule(run scheduledRun, s scheduleOptions, where string) error {
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "# %s The Secret that it needs, of a kubeconfig that reaches every cluster:\n", where)
+	fmt.Fprintf(&out, "# %s\n# The CronJob needs a Secret with a kubeconfig that can reach every cluster:\n", where)
 	fmt.Fprintf(&out, "#   kubectl -n %s create secret generic %s --from-file=config=KUBECONFIG\n", s.namespace, s.name)
-	fmt.Fprintf(&out, "# It takes the place of an earlier schedule of that name; `--name` keeps both.\n")
+	fmt.Fprintf(&out, "# Applying this replaces an existing schedule with the same name; use --name to keep both.\n")
 	for i, object := range scheduled(run, s) {
 		text, err := yaml.Marshal(object)
 		if err != nil {

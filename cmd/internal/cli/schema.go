@@ -11,11 +11,11 @@ import (
 func schemaCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
-		Short: "Print the JSON Schema of a topology file, with which editors complete and check it",
-		Long: "schema prints the JSON Schema (draft 2020-12) of a topology file. An editor with the YAML language\n" +
-			"server completes and checks a topology that begins with\n\n" +
-			"  # yaml-language-server: $schema=./topology.schema.json\n\n" +
-			"`quorate validate` checks far more: names, zones, promises.",
+		Short: "Print the JSON Schema of the topology file",
+		Long: "Print the JSON Schema (draft 2020-12) of the topology file.\n\n" +
+			"For completion and validation in an editor with the YAML language server, start the topology file with:\n\n" +
+			"    # yaml-language-server: $schema=./topology.schema.json\n\n" +
+			"`quorate validate` checks much more than the schema, including names, zones and survival goals.",
 		Example: "  quorate schema\n" +
 			"  quorate schema > topology.schema.json",
 		Args: noArguments,

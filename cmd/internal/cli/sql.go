@@ -34,13 +34,13 @@ func sqlCommand(a *app) *cobra.Command {
 	var o sqlOptions
 	cmd := &cobra.Command{
 		Use: "sql [-- ARGUMENT...]", Aliases: []string{"client"}, SuggestFor: []string{"shell", "connect", "exec"},
-		Short: "Work with the database, by its own client in a replica that is ready",
-		Long: "sql runs the database's own client in the container of a replica that is ready, with the certificates that it\n" +
-			"needs. It takes the cluster that answers first, and says which replica that is. In a terminal it opens the client's\n" +
-			"shell, if it has one. What you give it by a pipe goes to the client, and standard output has nothing but the client's.\n" +
-			"Words after -- are the client's own arguments. Whoever sees the processes or the audit log of the cluster can read them:\n" +
-			"give secrets by a pipe.\n\n" +
-			"It needs the rights that `quorate rbac --mode sql` prints, takes no lock, and exits 18 if the client fails.",
+		Short: "Run the database's command-line client in a replica",
+		Long: "Run the database's own client in the container of a ready replica, with the required certificates.\n\n" +
+			"By default, sql uses the first cluster that responds, and prints which replica it selected. In a terminal it opens the " +
+			"client's interactive shell, if there is one. Piped input is passed to the client, and standard output contains only the " +
+			"client's output.\n\nArguments after -- are passed to the client. They are visible in process lists and in the cluster's " +
+			"audit log, so pass secrets on standard input.\n\nThe command needs the permissions printed by `quorate rbac --mode sql`. " +
+			"It takes no lock, and exits with code 18 if the client fails.",
 		Example: "  quorate sql\n" +
 			"  quorate sql --execute 'SHOW DATABASES' --cluster use1\n" +
 			"  quorate sql < schema.sql\n" +
@@ -51,9 +51,9 @@ func sqlCommand(a *app) *cobra.Command {
 			return c.work(cmd.Context(), o, args)
 		},
 	}
-	cmd.Flags().StringVarP(&o.statement, "execute", "e", "", "run this `statement`, and end")
-	cmd.Flags().StringVar(&o.cluster, "cluster", "", "work in a replica of this `cluster`")
-	cmd.Flags().StringVar(&o.replica, "replica", "", "work in this replica, ready or not: `cluster/pod`")
+	cmd.Flags().StringVarP(&o.statement, "execute", "e", "", "run this `statement` and exit")
+	cmd.Flags().StringVar(&o.cluster, "cluster", "", "use a replica in this `cluster`")
+	cmd.Flags().StringVar(&o.replica, "replica", "", "use the replica `cluster/pod`, even if it is not ready")
 	return cmd
 }
 
@@ -62,9 +62,9 @@ type failedClient struct{ code int }
 
 func (f failedClient) Error() string {
 	if f.code < 0 {
-		return "the database's client failed"
+		return "the database client failed"
 	}
-	return fmt.Sprintf("the database's client ended with exit code %d", f.code)
+	return fmt.Sprintf("the database client exited with code %d", f.code)
 }
 
 func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
@@ -83,7 +83,7 @@ func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(a.err, "in "+seat.ID.String())
+	fmt.Fprintln(a.err, "using replica "+seat.ID.String())
 	code, err := a.attached(ctx, func(ctx context.Context, streams kube.Streams) (int, error) {
 		if o.states && streams.Sizes == nil {
 			streams.In = nil // a loop that reads lines and calls this for each goes on with the next one
@@ -91,7 +91,7 @@ func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
 		return w.Work(ctx, seat, streams, words...)
 	})
 	if err == nil && code != 0 {
-		return failure.Advise(failedClient{code}, "its own message stands above")
+		return failure.Advise(failedClient{code}, "see the client's error message above")
 	}
 	return err
 }
@@ -106,10 +106,10 @@ func (o sqlOptions) place(w *session.Clusters) (regions.ReplicaID, error) {
 	case !o.names:
 		return none, nil
 	case o.cluster != "":
-		return none, failure.Invalid(errors.New("--replica names its cluster already: leave out --cluster"))
+		return none, failure.Invalid(errors.New("--replica already includes the cluster: remove --cluster"))
 	case !slices.Contains(names, o.replica):
-		return none, failure.Advise(failure.Invalid(fmt.Errorf("--replica %s: %s has no replica of that name", regions.InLine(o.replica),
-			w.File)), "name it as `quorate status` does, with its cluster: cluster/pod")
+		return none, failure.Advise(failure.Invalid(fmt.Errorf("--replica %s: replica not found in %s", regions.InLine(o.replica),
+			w.File)), "specify the replica as CLUSTER/POD, as shown by `quorate status`")
 	}
 	return regions.ParseReplicaID(o.replica)
 }
@@ -126,15 +126,16 @@ func (o sqlOptions) arguments(w *session.Clusters, words []string) ([]string, er
 	client := w.Profile.Client
 	switch {
 	case client == nil:
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("profile %s does not say which client %s has", w.Profile.Name,
-			w.Topology.Metadata.Name)), "run it yourself: "+byHand(w, o.cluster))
+		return nil, failure.Advise(failure.Invalid(fmt.Errorf("profile %s does not define a database client for deployment %s",
+			w.Profile.Name, w.Topology.Metadata.Name)), "run the client manually: "+byHand(w, o.cluster))
 	case o.states && client.Statement == "":
-		return nil, failure.Advise(failure.Invalid(errors.New("--execute: this database's client takes no statements")),
-			"give it its own arguments: "+client.Usage())
+		return nil, failure.Advise(failure.Invalid(errors.New("--execute is not supported by this database's client")),
+			"pass arguments to the client instead: "+client.Usage())
 	case o.states:
 		return append(slices.Clone(words), client.Statement+o.statement), nil
 	case len(words) == 0 && !client.Shell:
-		return nil, failure.Advise(failure.Invalid(errors.New("this database's client has no shell")), "give it a command: "+client.Usage())
+		return nil, failure.Advise(failure.Invalid(errors.New("this database's client has no interactive shell")),
+			"pass a command to the client: "+client.Usage())
 	}
 	return words, nil
 }
@@ -169,7 +170,7 @@ func (a sqlCmd) attached(ctx context.Context, run func(context.Context, kube.Str
 	}
 	before, err := term.MakeRaw(int(file.Fd()))
 	if err != nil {
-		return 0, fmt.Errorf("give the terminal to the client: %w", err)
+		return 0, fmt.Errorf("attach the terminal to the client: %w", err)
 	}
 	defer func() { _ = term.Restore(int(file.Fd()), before) }() // nothing can be said if it fails: the terminal is gone
 	ctx, cancel := context.WithCancel(ctx)

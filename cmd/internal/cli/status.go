@@ -22,17 +22,16 @@ func statusCommand(a *app) *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use: "status", SuggestFor: []string{"rollout status"},
-		Short: "Show all replicas, who has the lock, and which failures the system survives now",
-		Long: "status asks every cluster, changes nothing, and takes no lock. It begins with one sentence: what matters most now, and\n" +
-			"the command that helps. Then it shows the replicas of each cluster and why one is not ready, whether the name server\n" +
-			"answers their names, who has the lock, and which failures the system survives now, how full the fullest disk is, and\n" +
-			"which volumes are not as the topology says. In JSON, `state` has that sentence as a code. It exits 17 if a cluster does\n" +
-			"not answer. With --watch it keeps running: on a terminal it updates in place, elsewhere it prints a new block (or a line\n" +
-			"of JSON) after each change. An interrupt ends it with exit code 0.",
-		Example: "  quorate status\n" +
-			"  quorate status --watch\n" +
-			"  quorate status --output json",
-		Args: noArguments,
+		Short: "Show the health, replicas and fault tolerance of the database",
+		Long: "Show the current state of the deployment in all clusters.\n\n" +
+			"The first line gives the overall state and, if action is needed, the command to run. In JSON output, the `state` field has " +
+			"the corresponding code. The details show each cluster's replicas and why any are not ready, their DNS records, the lock " +
+			"holder, the current fault tolerance, the highest disk usage, and PVCs that differ from the topology.\n\n" +
+			"The command is read-only and takes no lock. It exits with code 17 if a cluster is unreachable.\n\n" +
+			"With --watch, the output updates in place in a terminal. Otherwise, each change prints a new block or a line of JSON. " +
+			"Ctrl-C exits with code 0.",
+		Example: "  quorate status\n  quorate status --watch\n  quorate status -o json",
+		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if watch {
 				return c.watchStatus(cmd.Context())
@@ -40,7 +39,7 @@ func statusCommand(a *app) *cobra.Command {
 			return c.status(cmd.Context())
 		},
 	}
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show the status again after every change, until interrupted")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the status after every change, until interrupted")
 	return cmd
 }
 
@@ -95,7 +94,7 @@ func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []pla
 // answers the names itself, and says so; elsewhere no check is made.
 func (a statusCmd) nameStatus(ctx context.Context, w *session.Clusters, observed []planner.Observation, status *view.Status) error {
 	if !canAsk(w, observed) {
-		status.Authority = "names were not checked: the topology names no name server to ask"
+		status.Authority = "DNS records were not checked: the topology does not configure a DNS server to query"
 		return nil
 	}
 	nameServer, where, end, err := w.Authority(ctx, observed)

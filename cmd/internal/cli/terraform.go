@@ -24,29 +24,26 @@ import (
 type terraformCmd struct{ *app }
 
 func terraformCommand(a *app) *cobra.Command {
-	return groupCommand("terraform", "What Terraform and OpenTofu ask quorate", terraformExternalCommand(a))
+	return groupCommand("terraform", "Integrate with Terraform and OpenTofu", terraformExternalCommand(a))
 }
 
 func terraformExternalCommand(a *app) *cobra.Command {
 	c := terraformCmd{a}
 	return &cobra.Command{
 		Use:   "external",
-		Short: "Answer the data source `external` of Terraform: what is wanted, and whether the clusters have it",
-		Long: "external reads a query from standard input, an object of strings in JSON, and answers with one. It only reads from the\n" +
-			"clusters, takes no lock, and gives up on a cluster that has not answered after four seconds.\n\n" +
-			"The query may have:\n" +
-			"  topology    the topology file (as --file)\n" +
-			"  kubeconfig  the kubeconfig file (as --kubeconfig)\n\n" +
-			"The answer has:\n" +
-			"  schema_version  1; later versions of quorate only add to it\n" +
-			"  deployment      its name\n" +
-			"  wanted          a digest of all that the topology asks for, to be used in triggers_replace: it changes with the topology\n" +
-			"                  alone, whatever the state of the clusters, and not with the values of Secrets\n" +
-			"  needs_change    true, false, or unknown while a cluster does not answer\n" +
-			"  survives        what can fail safely now: region, zone, node or none\n" +
-			"  silent          clusters that do not answer, separated by commas\n" +
-			"  refused         why an apply would be refused now; empty: it would not be\n" +
-			"  summary         what an apply would do, in a line",
+		Short: "Act as the program of a Terraform external data source",
+		Long: "Report the desired state of the deployment, and whether the clusters match it, to Terraform's `external` data " +
+			"source.\n\nThe command reads a query from standard input and prints a result; both are JSON objects with string values. It " +
+			"is read-only, takes no lock, and treats a cluster as unreachable after four seconds.\n\nQuery keys (optional):\n\n" +
+			"    topology        path of the topology file (as --file)\n" +
+			"    kubeconfig      path of the kubeconfig file (as --kubeconfig)\n\nResult keys:\n\n" +
+			"    schema_version  1; later versions of quorate only add keys\n    deployment      name of the deployment\n" +
+			"    wanted          digest of the desired state, for triggers_replace; it\n" +
+			"                    depends only on the topology, not on the state of the\n" +
+			"                    clusters or on Secret values\n    needs_change    true, false, or unknown if a cluster is unreachable\n" +
+			"    survives        largest failure tolerated now: region, zone, node or none\n" +
+			"    silent          comma-separated list of unreachable clusters\n" +
+			"    refused         why apply would be refused now; empty if it would run\n    summary         one-line summary of the plan",
 		Example: "  echo '{\"topology\": \"topology.yaml\"}' | quorate terraform external",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.external(cmd.Context()) },
@@ -61,13 +58,13 @@ const externalPatience = 4 * time.Second
 
 func (a terraformCmd) external(ctx context.Context) error {
 	if a.inTerminal {
-		return failure.Advise(failure.Invalid(errors.New("the query comes from standard input, and that is a terminal")),
-			`pipe it in, as in: echo '{"topology": "topology.yaml"}' | quorate terraform external`)
+		return failure.Advise(failure.Invalid(errors.New("expected a JSON query on standard input, but standard input is a terminal")),
+			"pipe the query to the command: echo '{\"topology\": \"topology.yaml\"}' | quorate terraform external")
 	}
 	query, err := readQuery(a.in)
 	if err != nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("the query on standard input: %w", err)),
-			`give an object of strings, such as {"topology": "topology.yaml"}`)
+		return failure.Advise(failure.Invalid(fmt.Errorf("invalid query on standard input: %w", err)),
+			"pass a JSON object with string values, such as {\"topology\": \"topology.yaml\"}")
 	}
 	if query["topology"] != "" {
 		a.session.File = homePath(query["topology"], a.env)
@@ -91,7 +88,7 @@ func readQuery(in io.Reader) (map[string]string, error) {
 	case err != nil:
 		return nil, err
 	case len(text) > longestQuery:
-		return nil, fmt.Errorf("it has more than %d bytes", longestQuery)
+		return nil, fmt.Errorf("larger than %d bytes", longestQuery)
 	}
 	query := map[string]string{}
 	if err := json.Unmarshal(regions.InUTF8(text), &query); err != nil {
@@ -100,7 +97,7 @@ func readQuery(in io.Reader) (map[string]string, error) {
 	known := []string{"kubeconfig", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
 		if !slices.Contains(known, key) {
-			return nil, fmt.Errorf("%q means nothing here: %s", key, regions.Suggest(key, known))
+			return nil, fmt.Errorf("unknown key %q: %s", key, regions.Suggest(key, known))
 		}
 	}
 	return query, nil

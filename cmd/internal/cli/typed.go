@@ -18,8 +18,8 @@ func (a *app) namedTopology(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	if cmd.Flags().Changed("file") {
-		return failure.Advise(failure.Invalid(fmt.Errorf("two topologies are named: %s, and %s with -f", args[0],
-			a.settings.GetString("file"))), "name one of them")
+		return failure.Advise(failure.Invalid(fmt.Errorf("two topology files were specified: %s as an argument, and %s with -f",
+			args[0], a.settings.GetString("file"))), "specify only one topology file")
 	}
 	a.settings.Set("file", args[0])
 	a.session.File = homePath(args[0], a.env)

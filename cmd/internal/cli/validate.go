@@ -21,12 +21,12 @@ func validateCommand(a *app) *cobra.Command {
 	c := validateCmd{a}
 	return &cobra.Command{
 		Use:   "validate [FILE]",
-		Short: "Check a topology without contacting a cluster: all problems at once, with their lines",
-		Long: "validate reads the topology and makes the overlays of all clusters, without contacting any. It prints all problems\n" +
-			"at once, each with its line and what to do about it, and exits 10 if one of them is an error.",
+		Short: "Validate a topology file without contacting any cluster",
+		Long: "Validate a topology file and build the overlays of all clusters, without contacting any cluster.\n\n" +
+			"All problems are reported at once, each with its line number and a suggested fix. The exit code is 10 if there are errors.",
 		Example: "  quorate validate topology.yaml\n" +
 			"  quorate validate --output json",
-		Args: atMostOne("one topology"),
+		Args: atMostOne("at most one topology file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.namedTopology(cmd, args); err != nil {
 				return err
@@ -75,7 +75,7 @@ func (a validateCmd) checkOverlays(read session.Declaration) (regions.Problems, 
 	for _, line := range lines(err) {
 		problems = append(problems, regions.Problem{
 			Severity: regions.SeverityError, Code: regions.CodeOverlay, Path: path, Line: regions.LineOf(read.Data, read.File, path),
-			Message: line, Hint: "fix it as the message says, then run `quorate validate` again",
+			Message: line, Hint: "fix this error, then re-run `quorate validate`",
 		})
 	}
 	return problems, nil, session.InvalidTopology{File: read.File, Problems: problems}

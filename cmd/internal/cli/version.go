@@ -19,7 +19,7 @@ func versionCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version",
-		Long:    "version prints the version of quorate, of the Go it was built with, and the platform it was built for.",
+		Long:    "Print the version of quorate, the Go version it was built with, and its platform.",
 		Example: "  quorate version\n  quorate version --output json",
 		Args:    noArguments,
 		RunE: func(*cobra.Command, []string) error {

@@ -25,13 +25,15 @@ func volumesCommand(a *app) *cobra.Command {
 	c := volumesCmd{a}
 	cmd := &cobra.Command{
 		Use: "volumes", SuggestFor: []string{"disks", "pvc"},
-		Short: "List the disks that replicas have given up",
-		Long: "A replica that is removed or replaced gives its disk up. The disk is kept under a claim of another name, so that no pod\n" +
-			"starts with it again, and costs what it did until you delete it. volumes lists these disks: whose they were, since when\n" +
-			"they are kept, and how large they are. One that is `left` still has the name of its replica's claim " +
-			"(--leave-claims).\n" +
-			"An `unbound` PV has no PVC, and an `in-use` PV is still bound to its replica's PVC, after an interrupted operation. " +
-			"`unknown`\nmeans that the PV could not be read. Retained PVs in removed clusters are listed too.",
+		Short: "List or delete the retained PVCs of removed replicas",
+		Long: "List the retained PVCs of removed and replaced replicas.\n\n" +
+			"When a replica is removed or replaced, its PV is rebound to a PVC with a different name, so that no pod can start with the " +
+			"old data. The storage is still billed until you run `quorate volumes delete`. The list shows each volume's previous " +
+			"replica, retention time and size, and includes retained PVs in removed clusters.\n\n" +
+			"A volume can also be in one of these states:\n\n    left     the PVC still has its original name (--keep-pvc-names)\n" +
+			"    unbound  the PV has no PVC, after an interrupted operation\n" +
+			"    in-use   the PV is still bound to its replica's PVC, after an\n             interrupted operation\n" +
+			"    unknown  the PV could not be read",
 		Example: "  quorate volumes\n  quorate volumes --output json",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -49,11 +51,11 @@ func volumesDeleteCommand(c volumesCmd) *cobra.Command {
 	var how consent
 	cmd := &cobra.Command{
 		Use: "delete NAME...", SuggestFor: []string{"rm", "remove"},
-		Short: "Delete disks that replicas have given up",
-		Long: "delete takes disks as `quorate volumes` names them; the cluster may be left out if only one has that claim. Each volume\n" +
-			"gets its former reclaim policy back, its claim is deleted, and the command waits until the volume is gone. If that policy\n" +
-			"is Retain, it says which disk is left at the provider. The disk of a replica is refused. After an interruption or a crash\n" +
-			"run the same command again.",
+		Short: "Delete retained PVCs and their data",
+		Long: "Delete retained PVCs, by the names that `quorate volumes` lists. You can omit the cluster if only one cluster has a " +
+			"PVC with that name.\n\nFor each volume, the command restores the PV's original reclaim policy, deletes the PVC, and waits " +
+			"until the PV is deleted. If the policy is Retain, it reports which disk remains at the storage provider. It refuses to " +
+			"delete a PVC that belongs to a current replica. After an interruption or crash, re-run the command to resume.",
 		Example: "  quorate volumes delete use1/kept-data-bank-3-v5f0c21d7 --dry-run\n  quorate volumes delete kept-data-bank-3-v5f0c21d7",
 		Args:    diskNames, ValidArgsFunction: c.complete,
 		RunE: func(cmd *cobra.Command, args []string) error { return c.delete(cmd.Context(), args, how) },
@@ -68,8 +70,9 @@ func diskNames(cmd *cobra.Command, args []string) error {
 		return len(parts) > 2 || slices.Contains(parts, "")
 	}
 	if len(args) == 0 || slices.ContainsFunc(args, malformed) {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s needs disks, each as NAME or CLUSTER/NAME", cmd.CommandPath())),
-			"take their names from `quorate volumes`")
+		return failure.Advise(failure.Invalid(fmt.Errorf("%s requires one or more retained PVCs, each as NAME or CLUSTER/NAME",
+			cmd.CommandPath())),
+			"run `quorate volumes` to list the retained PVCs")
 	}
 	return nil
 }
@@ -104,8 +107,9 @@ func (a volumesCmd) delete(ctx context.Context, names []string, how consent) err
 		clusters := regions.ClusterNames(read.Topology)
 		for _, name := range names {
 			if cluster, _, placed := strings.Cut(name, "/"); placed && !slices.Contains(clusters, cluster) {
-				return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("%q: the topology has no cluster %q", name, cluster)),
-					"name one of "+strings.Join(clusters, ", ")+"; for a removed cluster, `quorate volumes` prints the kubectl commands")
+				return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("%q: cluster %q not found in the topology", name, cluster)),
+					"specify one of: "+strings.Join(clusters, ", ")+"; for a removed cluster, `quorate volumes` prints the kubectl "+
+						"commands to use")
 			}
 		}
 		w, observed, err := a.session.Look(ctx, false)
@@ -141,7 +145,7 @@ func (a volumesCmd) complete(cmd *cobra.Command, given []string, start string) (
 			named := slices.Contains(given, disk.Name()) || slices.Contains(given, disk.Claim)
 			valid := len(validation.IsDNS1123Subdomain(disk.Claim)) == 0 // a record may say anything
 			if valid && !named && strings.HasPrefix(name, start) {
-				out = append(out, cobra.CompletionWithDesc(name, "was of "+regions.InLine(disk.Replica.String())))
+				out = append(out, cobra.CompletionWithDesc(name, "retained from "+regions.InLine(disk.Replica.String())))
 			}
 		}
 	}

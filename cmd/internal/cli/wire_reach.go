@@ -31,7 +31,7 @@ type probeCmd struct{ *app }
 
 // probeCommand returns the command that `preflight --probe-image` runs inside the clusters.
 func probeCommand(a *app) *cobra.Command {
-	cmd := groupCommand("probe", "What `quorate preflight` runs in pods", probeListenCommand(a), probeReachCommand(a))
+	cmd := groupCommand("probe", "Network tests that `quorate preflight` runs in pods", probeListenCommand(a), probeReachCommand(a))
 	cmd.Hidden = true
 	return cmd
 }
@@ -39,19 +39,20 @@ func probeCommand(a *app) *cobra.Command {
 func probeListenCommand(a *app) *cobra.Command {
 	var ports []int
 	cmd := &cobra.Command{
-		Use:     "listen",
-		Short:   "Accept TCP connections and close them, until interrupted",
-		Long:    "listen is what the pods of `quorate preflight --probe-image` do until they are ended.",
+		Use:   "listen",
+		Short: "Accept TCP connections and close them, until interrupted",
+		Long: "Accept TCP connections and close them, until interrupted. The pods of `quorate preflight --probe-image` run this " +
+			"command.",
 		Example: "  quorate probe listen --port 26257 --port 8080",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(ports) == 0 {
-				return failure.Invalid(errors.New("--port is missing: name the ports to listen on"))
+				return failure.Invalid(errors.New("--port is required: specify the ports to listen on"))
 			}
 			return reach.Listen(cmd.Context(), ports, func() { fmt.Fprintf(a.err, "listening on %v\n", ports) })
 		},
 	}
-	cmd.Flags().IntSliceVar(&ports, "port", nil, "a `port` to listen on; once for each")
+	cmd.Flags().IntSliceVar(&ports, "port", nil, "`port` to listen on (repeatable)")
 	return cmd
 }
 
@@ -59,13 +60,15 @@ func probeReachCommand(a *app) *cobra.Command {
 	c := probeCmd{a}
 	return &cobra.Command{
 		Use:   "reach KIND=TARGET...",
-		Short: "Open connections and look up names, all at once, and print the results",
-		Long: "reach answers each question with one line: its kind, its target, ok or failed, and microseconds or the reason,\n" +
-			"with tabs between. Kinds: tcp=ADDRESS:PORT, name=NAME for the resolver of this machine, and authority=HOST:PORT/NAME for a\n" +
-			"name server that must speak for the zone of the name.",
-		Example: "  quorate probe reach tcp=10.1.0.4:26257 name=kubernetes.default.svc authority=10.0.0.53:53/join-0.bank.db.example.com",
-		Args:    cobra.ArbitraryArgs,
-		RunE:    func(cmd *cobra.Command, args []string) error { return c.reach(cmd.Context(), args) },
+		Short: "Test TCP connections and DNS lookups in parallel",
+		Long: "Test TCP connections and DNS lookups in parallel.\n\nEach test prints one tab-separated line: the kind, the target, " +
+			"ok or failed, and the duration in microseconds or the error. The kinds are:\n\n" +
+			"    tcp=ADDRESS:PORT          open a TCP connection\n    name=NAME                 resolve NAME with the local resolver\n" +
+			"    authority=HOST:PORT/NAME  check that a DNS server is authoritative for NAME",
+		Example: "  quorate probe reach tcp=10.1.0.4:26257 name=kubernetes.default.svc \\\n    " +
+			"authority=10.0.0.53:53/join-0.bank.db.example.com",
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error { return c.reach(cmd.Context(), args) },
 	}
 }
 
@@ -87,7 +90,7 @@ func (a probeCmd) reach(ctx context.Context, questions []string) error {
 			case preflight.AskAuthority:
 				err = speaksFor(ctx, target)
 			default:
-				err = fmt.Errorf("%q is not a question: it must begin with tcp=, name= or authority=", kind)
+				err = fmt.Errorf("unknown test kind %q: arguments must start with tcp=, name= or authority=", kind)
 			}
 			if err != nil {
 				answers[i].Error = err.Error()
@@ -97,7 +100,7 @@ func (a probeCmd) reach(ctx context.Context, questions []string) error {
 	group.Wait()
 	for _, answer := range answers {
 		if _, err := a.out.Write([]byte(answer.Line())); err != nil {
-			return fmt.Errorf("print the answers: %w", err)
+			return fmt.Errorf("print the results: %w", err)
 		}
 	}
 	return nil
@@ -112,11 +115,11 @@ func speaksFor(ctx context.Context, target string) error {
 	answer, err := query.Client{}.LookupAddresses(ctx, server, dns.Canonical(name))
 	switch {
 	case ctx.Err() != nil:
-		return fmt.Errorf("no answer within %s", probeAttempt)
+		return fmt.Errorf("timed out after %s", probeAttempt)
 	case err != nil:
 		return err
 	case answer.Authoritative:
 		return nil
 	}
-	return fmt.Errorf("it answers %s, but is not a name server for the zone", cmp.Or(answer.Rcode, "nothing"))
+	return fmt.Errorf("the DNS server is not authoritative for the zone (response code: %s)", cmp.Or(answer.Rcode, "none"))
 }

@@ -35,17 +35,16 @@ type standingOptions struct {
 }
 
 func (o *standingOptions) flags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.state, "state", "", "keep what is known of the clusters in this `file`, to start from if one of them cannot be "+
-		"reached (default: nothing is kept)")
-	flags.StringSliceVar(&o.allow, "transfer-to", nil, "an `address` or prefix that may transfer the zone; repeat it for several "+
-		"(default: nobody)")
-	flags.StringSliceVar(&o.keys, "transfer-key", nil, "a `file` with a TSIG key, as tsig-keygen or keymgr writes it; whoever has the "+
-		"key may transfer the zone; repeat it for several")
-	flags.StringSliceVar(&o.notify, "notify", nil, "the `[key@]address:port` of a secondary that is told about every change; repeat it "+
-		"for several")
-	flags.StringSliceVar(&o.addresses, "address", nil, "an `IP` at which others reach this server, published as the address of "+
-		"ns1.<zone>; repeat it for several (default: that of --listen, if others can reach it)")
-	flags.IntVar(&o.rate, "queries-per-second", 0, "how many UDP `queries` a second one client may send over a longer time; -1: no limit "+
+	flags.StringVar(&o.state, "state", "", "save the last known records in this `file`, to serve them if a cluster is unreachable at "+
+		"startup (default: not saved)")
+	flags.StringSliceVar(&o.allow, "transfer-to", nil, "IP `address` or CIDR that is allowed to transfer the zone (repeatable; default: "+
+		"none)")
+	flags.StringSliceVar(&o.keys, "transfer-key", nil, "`file` with a TSIG key that authorises zone transfers, in tsig-keygen or keymgr "+
+		"format (repeatable)")
+	flags.StringSliceVar(&o.notify, "notify", nil, "`[key@]address:port` of a secondary DNS server to notify of every change (repeatable)")
+	flags.StringSliceVar(&o.addresses, "address", nil, "`IP` at which clients reach this server, published as ns1.<zone> (repeatable; "+
+		"default: the --listen address, if routable)")
+	flags.IntVar(&o.rate, "queries-per-second", 0, "sustained limit on UDP `queries` per second from one client; -1 means no limit "+
 		"(default 5000)")
 }
 
@@ -88,7 +87,7 @@ func (o *standingOptions) option(log *slog.Logger) (nameservers.ServeOption, err
 	addresses, wrong := o.ownAddresses()
 	problems = append(problems, wrong...)
 	if o.rate < -1 {
-		problems = append(problems, fmt.Errorf("--queries-per-second %d is out of range: it must be -1 (no limit) or more", o.rate))
+		problems = append(problems, fmt.Errorf("--queries-per-second %d is out of range: must be -1 (no limit) or higher", o.rate))
 	}
 	return func(c *serve.Config) {
 		c.Transfers = transfers
@@ -110,8 +109,8 @@ func (o *standingOptions) allowed() (prefixes []netip.Prefix, problems []error) 
 			prefix, err = address.Prefix(address.BitLen())
 		}
 		if err != nil {
-			problems = append(problems, fmt.Errorf("--transfer-to %s is not an address or a prefix, such as "+
-				"10.0.0.53 or 10.0.0.0/24", text))
+			problems = append(problems, fmt.Errorf("--transfer-to %s is invalid: expected an IP address or CIDR, such as 10.0.0.53 or "+
+				"10.0.0.0/24", text))
 		}
 		prefixes = append(prefixes, prefix)
 	}
@@ -123,7 +122,8 @@ func (o *standingOptions) ownAddresses() (addresses []netip.Addr, problems []err
 	for _, text := range o.addresses {
 		address, err := netip.ParseAddr(text)
 		if err != nil || !nameservers.Reachable(address) {
-			problems = append(problems, fmt.Errorf("--address %s is not an address that others can reach, such as 10.0.0.53", text))
+			problems = append(problems, fmt.Errorf("--address %s is invalid: expected an IP address that other hosts can reach, such as "+
+				"10.0.0.53", text))
 		}
 		addresses = append(addresses, address)
 	}
@@ -133,14 +133,15 @@ func (o *standingOptions) ownAddresses() (addresses []netip.Addr, problems []err
 // notified says why a secondary cannot be notified of changes.
 func notified(target serve.NotifyTarget, keys []serve.Key) error {
 	if _, err := netip.ParseAddrPort(target.Address); err != nil {
-		return errors.New("write address:port, such as 10.0.0.53:53; for signed messages write KEY@ before it")
+		return errors.New("expected address:port, such as 10.0.0.53:53, or KEY@address:port for TSIG-signed notifications")
 	}
 	var names []string
 	for _, key := range keys {
 		names = append(names, strings.TrimSuffix(key.Name, "."))
 	}
 	if target.Key != "" && !slices.Contains(names, strings.TrimSuffix(strings.ToLower(target.Key), ".")) {
-		return fmt.Errorf("no file of --transfer-key has a key %s; they have: %s", target.Key, cmp.Or(strings.Join(names, ", "), "none"))
+		return fmt.Errorf("TSIG key %s not found in any --transfer-key file; available keys: %s", target.Key, cmp.Or(strings.Join(names,
+			", "), "none"))
 	}
 	return nil
 }
@@ -154,7 +155,7 @@ func (o *standingOptions) configure(t *regions.Topology, log *slog.Logger, c *se
 	c.Ports = nameservers.PortsOf(profile)
 	option, err := o.option(log)
 	if err != nil {
-		return failure.Advise(failure.Invalid(err), "correct the flags")
+		return failure.Advise(failure.Invalid(err), "fix the flags; see `quorate dns serve --help`")
 	}
 	option(c)
 	return nil
@@ -192,7 +193,7 @@ func listen(ctx context.Context, server *serve.Server, zone, names, probes strin
 func anyKnown(server *serve.Server) func() error {
 	return func() error {
 		if !server.Settled() {
-			return errors.New("the clusters are still asked whether the last known records are right")
+			return errors.New("still verifying the last known DNS records against the clusters")
 		}
 		for _, s := range server.Status() {
 			if s.Synced || !s.Restored.IsZero() {
@@ -213,10 +214,10 @@ func tellSilent(to io.Writer, observed []planner.Observation, statuses []serve.S
 		if o.Unreachable == "" {
 			continue
 		}
-		meanwhile := "until it does, its names are answered with SERVFAIL"
+		meanwhile := "until it recovers, queries for its DNS names return SERVFAIL"
 		if at := restored[o.Cluster]; !at.IsZero() {
-			meanwhile = "until it does, its names are answered as last known at " + at.UTC().Format(time.RFC3339)
+			meanwhile = "until it recovers, its last known DNS records from " + at.UTC().Format(time.RFC3339) + " are served"
 		}
-		fmt.Fprintf(to, "%s does not answer yet; %s: %s\n", o.Cluster, meanwhile, regions.OneLine(o.Unreachable))
+		fmt.Fprintf(to, "cluster %s is unreachable; %s: %s\n", o.Cluster, meanwhile, regions.OneLine(o.Unreachable))
 	}
 }

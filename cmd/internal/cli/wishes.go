@@ -37,19 +37,19 @@ func sorted(list []string) []string { return slices.Compact(slices.Sorted(slices
 // planFlags adds the flags that plan and apply have in common.
 func planFlags(cmd *cobra.Command, a *app) {
 	flags := cmd.Flags()
-	flags.StringArrayVar(&a.wishes.ForceManagers, "force-manager", nil, "overwrite fields that the field manager `NAME` has set to other "+
-		"values (repeatable)")
-	flags.StringArrayVar(&a.wishes.Without, "exclude-region", nil, "go on without the say of `REGION` in the lock, where it is silent and too "+
-		"few others are left (repeatable)")
-	flags.BoolVar(&a.wishes.Again, "reapply", false, "run pod templates that a rollback has left")
-	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "where only disks are left of the database, make a new certificate authority: every "+
-		"client needs a new certificate")
-	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "start this `REPLICA`, such as use1/bank-2, again with an empty disk, and "+
-		"do nothing else: its volume claim is being deleted")
-	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-expand", false, "where volumes do not grow while they are mounted, restart one "+
-		"replica at a time")
-	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "enlarge no volume, and give only new ones the size and class of the topology; "+
-		"then run quorate replace --all")
+	flags.StringArrayVar(&a.wishes.ForceManagers, "force-manager", nil, "overwrite conflicting fields owned by the field manager `NAME` "+
+		"(repeatable)")
+	flags.StringArrayVar(&a.wishes.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum, if too few "+
+		"other regions remain to acquire the lock (repeatable)")
+	flags.BoolVar(&a.wishes.Again, "reapply", false, "re-apply a change that was rolled back")
+	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "create a new CA if only the database's PVCs remain; every client then needs a new "+
+		"certificate")
+	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "restart `REPLICA` (such as use1/bank-2), whose PVC is being "+
+		"deleted, with an empty volume, and change nothing else")
+	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-expand", false, "restart replicas one at a time to expand volumes that do not "+
+		"support online expansion")
+	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "use the topology's storage size and StorageClass only for new PVCs; "+
+		"migrate the existing ones with quorate replace --all")
 	cmd.MarkFlagsMutuallyExclusive("restart-to-expand", "new-volumes-only")
 	rebuiltFlag(cmd, a)
 	expectNodesFlag(cmd, a)
@@ -61,7 +61,7 @@ func planFlags(cmd *cobra.Command, a *app) {
 
 // skipDataVolumeChecksFlag adds the flag to every command whose plan may change a pod template.
 func skipDataVolumeChecksFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.SkipDataVolumeChecks, "skip-data-volume-checks", false, "allow a data directory to move, or not to be "+
+	cmd.Flags().BoolVar(&a.wishes.SkipDataVolumeChecks, "skip-data-volume-checks", false, "allow a data directory that moves or is not "+
 		"on a PVC; replicas may restart without their data")
 }
 
@@ -80,25 +80,25 @@ func gitOpsSuspendedFlag(cmd *cobra.Command, a *app) {
 // rebuiltFlag adds the flag to every command that makes a plan to bring replicas back or to go on without them. No variable and
 // no settings file can set it: the person who looked at this cluster has to say so.
 func rebuiltFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().StringArrayVar(&a.wishes.rebuilt, "rebuilt", nil, "the Kubernetes cluster of `CLUSTER` was rebuilt: its context is right, "+
-		"although another, empty one answers (repeatable)")
+	cmd.Flags().StringArrayVar(&a.wishes.rebuilt, "rebuilt", nil, "confirm that `CLUSTER` was rebuilt, so its context correctly points "+
+		"to a new, empty Kubernetes cluster (repeatable)")
 }
 
 // expectNodesFlag adds the flag to every command that may restart replicas.
 func expectNodesFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.ExpectNodes, "expect-nodes", false, "restart replicas also while no node could take them back, since "+
-		"nodes are added once pods need them")
+	cmd.Flags().BoolVar(&a.wishes.ExpectNodes, "expect-nodes", false, "restart replicas even if no current node can schedule them, "+
+		"because an autoscaler adds nodes on demand")
 }
 
 // checkWishes refuses flags that contradict one another or make no sense, and passes the disk on to plans.
 func (a *app) checkWishes(offline bool) error {
 	if offline && len(a.wishes.rebuilt) > 0 {
-		return failure.Invalid(errors.New("--rebuilt is about a cluster that answers, but --offline contacts none: remove one of them"))
+		return failure.Invalid(errors.New("--rebuilt and --offline cannot be used together"))
 	}
 	for _, manager := range a.wishes.ForceManagers {
 		if manager == "" || manager == kube.ManagerQuorate || manager == kube.ManagerRollout {
-			return failure.Invalid(fmt.Errorf("--force-manager %q: name the field manager of another tool or person, as shown in the "+
-				"refusal of a plan", manager))
+			return failure.Invalid(fmt.Errorf("invalid --force-manager %q: specify the field manager of another tool or user, as shown "+
+				"in the plan's field conflict", manager))
 		}
 	}
 	disk, err := a.wishes.disk(offline)
@@ -112,16 +112,16 @@ func (w wishes) disk(offline bool) (regions.ReplicaID, error) {
 	case len(w.loseDisk) == 0:
 		return regions.ReplicaID{}, nil
 	case len(w.loseDisk) > 1:
-		return regions.ReplicaID{}, failure.Advise(failure.Invalid(errors.New("--lose-disk takes one replica at a time")),
-			"name the next one once the data of the first is whole again, which the command waits for")
+		return regions.ReplicaID{}, failure.Advise(failure.Invalid(errors.New("--discard-volume accepts only one replica at a time")),
+			"run the command once for each replica; each run waits until the data is fully replicated")
 	case offline || w.Again || w.NewDisks || w.RestartToGrow || len(w.ForceManagers)+len(w.Without) > 0:
-		return regions.ReplicaID{}, failure.Invalid(errors.New("--lose-disk starts one replica again and does nothing else: remove " +
-			"--offline, --again, --force-manager, --new-disks, --restart-to-grow and --without"))
+		return regions.ReplicaID{}, failure.Invalid(errors.New("--discard-volume cannot be combined with --offline, --reapply, " +
+			"--force-manager, --new-volumes-only, --restart-to-expand or --exclude-region"))
 	}
 	id, err := regions.ParseReplicaID(w.loseDisk[0])
 	if err != nil {
-		return id, failure.Advise(failure.Invalid(fmt.Errorf("--lose-disk: %w", err)),
-			"name it as `quorate plan` does, such as use1/bank-2")
+		return id, failure.Advise(failure.Invalid(fmt.Errorf("--discard-volume: %w", err)),
+			"specify the replica as CLUSTER/POD, such as use1/bank-2")
 	}
 	return id, nil
 }

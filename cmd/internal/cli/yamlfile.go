@@ -11,7 +11,7 @@ import (
 // invisible character. For invalid YAML it returns the same diagnosis as for a topology. text is the result of regions.InUTF8.
 func explainRejected(err error, text []byte) error {
 	if syntax := regions.CheckYAML(text); syntax != nil {
-		return fmt.Errorf("not YAML: %w", regions.ExplainYAML(syntax, text))
+		return fmt.Errorf("invalid YAML: %w", regions.ExplainYAML(syntax, text))
 	}
 	if found, ok := regions.DiagnoseText(text, 0); ok {
 		return fmt.Errorf("%s: %w", found.Hint, err)
