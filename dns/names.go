@@ -132,12 +132,12 @@ func CheckNames(names []Name) error {
 func CheckName(name string) error {
 	bare := strings.TrimSuffix(name, ".")
 	if len(bare) > MaxName {
-		return fmt.Errorf("name %s is %d characters long, and the limit is %d (RFC 1035 §2.3.4): use a shorter zone, cluster or "+
+		return fmt.Errorf("DNS name %s has %d characters, but the limit is %d (RFC 1035 §2.3.4): use a shorter DNS zone, cluster or "+
 			"deployment name", name, len(bare), MaxName)
 	}
 	for label := range strings.SplitSeq(bare, ".") {
 		if err := checkLabel(label); err != nil {
-			return fmt.Errorf("name %s: %w", name, err)
+			return fmt.Errorf("DNS name %s: %w", name, err)
 		}
 	}
 	return nil
@@ -146,16 +146,16 @@ func CheckName(name string) error {
 func checkLabel(label string) error {
 	switch {
 	case label == "":
-		return errors.New("it has an empty label")
+		return errors.New("a label is empty")
 	case len(label) > MaxLabel:
-		return fmt.Errorf("label %q is %d characters long, and the limit is %d (RFC 1035 §2.3.4)", label, len(label), MaxLabel)
+		return fmt.Errorf("label %q has %d characters, but the limit is %d (RFC 1035 §2.3.4)", label, len(label), MaxLabel)
 	case strings.HasPrefix(label, "-") || strings.HasSuffix(label, "-"):
 		return fmt.Errorf("label %q begins or ends with a hyphen (RFC 1123 §2.1)", label)
 	}
 	for i, r := range label {
 		letter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-'
 		if !letter && (r != '_' || i != 0) {
-			return fmt.Errorf("label %q contains %q; a host name has letters, digits and hyphens only (RFC 1123 §2.1)", label, r)
+			return fmt.Errorf("label %q contains %q; host names may only contain letters, digits and hyphens (RFC 1123 §2.1)", label, r)
 		}
 	}
 	return nil

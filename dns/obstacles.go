@@ -35,7 +35,8 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 		return why
 	}
 	if values, ok := z.at(name, TypeCNAME); ok {
-		return "it is an alias (CNAME) of " + values + ", and no other record can exist beside an alias (RFC 1034 §3.6.2); delete it"
+		return "the name has a CNAME record to " + values + ", and no other record can coexist with a CNAME (RFC 1034 §3.6.2); delete " +
+			"the CNAME record"
 	}
 	for _, above := range ancestors(name) {
 		if z.apex != "" && !Within(above, z.apex) {
@@ -46,7 +47,7 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 		}
 	}
 	if values, ok := z.at(name, TypeNS); ok && name != z.apex {
-		return "it is delegated to " + values + ": publish there, or delete the delegation"
+		return "the name is delegated to " + values + ": publish to that DNS server, or delete the delegation"
 	}
 	return ""
 }
@@ -54,12 +55,13 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 // withoutOwnership is why no ownership record can stand below the name, which it is written together with.
 func (z surroundings) withoutOwnership(name string) string {
 	if values, ok := z.at(name, TypeDNAME); ok {
-		return "everything below it is an alias (DNAME) of " + values + ", and so is its ownership record; delete the DNAME record"
+		return "a DNAME record redirects all subdomains of the name to " + values + ", including quorate's ownership record; delete the " +
+			"DNAME record"
 	}
 	for _, t := range []Type{TypeCNAME, TypeDNAME, TypeNS} {
 		if values, ok := z.at(OwnerName(name), t); ok {
-			return "the ownership record " + OwnerName(name) + " cannot be written beside the " + string(t) + " record there, " + values +
-				"; delete that record"
+			return "the ownership record " + OwnerName(name) + " conflicts with an existing " + string(t) + " record (" + values +
+				"); delete the " + string(t) + " record"
 		}
 	}
 	return ""
@@ -70,8 +72,8 @@ func tooLarge(t Type, values []string) string {
 	if len(values) <= MaxSet {
 		return ""
 	}
-	return fmt.Sprintf("its %s set would hold %d records, name servers take %d (BIND: max-records-per-type); divide the region or the "+
-		"cluster into smaller ones", t, len(values), MaxSet)
+	return fmt.Sprintf("the %s record set would have %d records, but DNS servers accept at most %d (BIND: max-records-per-type); split "+
+		"the region or cluster into smaller ones", t, len(values), MaxSet)
 }
 
 // withoutLargeSets takes out the changes of names with a set that is too large together with what stays of clusters that were not
@@ -92,10 +94,10 @@ func (r *reconciler) withoutLargeSets(changes []Change) []Change {
 // above is what at a name stands in the way of all names below it.
 func (z surroundings) above(name string) string {
 	if values, ok := z.at(name, TypeDNAME); ok {
-		return "everything below " + name + " is an alias (DNAME) of " + values + "; delete the DNAME record, or use another zone"
+		return "a DNAME record redirects all subdomains of " + name + " to " + values + "; delete the DNAME record, or use another DNS zone"
 	}
 	if values, ok := z.at(name, TypeNS); ok && z.apex != "" && name != z.apex {
-		return name + " is delegated to " + values + ": publish there, or delete the delegation"
+		return name + " is delegated to " + values + ": publish to that DNS server, or delete the delegation"
 	}
 	return ""
 }

@@ -170,11 +170,10 @@ type DeleteCapError struct {
 func (e *DeleteCapError) Error() string {
 	after := ""
 	if e.Earlier > 0 {
-		after = fmt.Sprintf(", after %d that were deleted shortly before", e.Earlier)
+		after = fmt.Sprintf(", in addition to %d deleted recently", e.Earlier)
 	}
-	return fmt.Sprintf("refused to delete %d of %d names of cluster %s%s: the cap is %d %%; check that the topology and the cluster are "+
-		"the right ones, then allow it with --allow-deletes",
-		e.Deleted, e.Total, e.Cluster, after, DeleteCapPercent)
+	return fmt.Sprintf("refusing to delete %d of %d DNS names of cluster %s%s: the limit is %d%%; check that you are using the correct "+
+		"topology and cluster, then pass --allow-deletes", e.Deleted, e.Total, e.Cluster, after, DeleteCapPercent)
 }
 
 // CheckDeletes refuses changes that delete more than DeleteCapPercent of the names of any

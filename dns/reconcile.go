@@ -206,19 +206,19 @@ func (r *reconciler) mayWrite(name string) bool {
 func (r *reconciler) whose(name string) string {
 	set, ok := r.have[setKey{OwnerName(name), TypeTXT}]
 	if !ok {
-		return "it has records that quorate did not write; delete them, or overwrite them with --take-over"
+		return "the name has DNS records that quorate did not create; delete them, or replace them with --overwrite"
 	}
 	owner, quorates := ParseOwnership(set.Values[0])
 	switch {
 	case !quorates || len(set.Values) != 1:
 	case owner.Deployment == r.w.Deployment:
-		return "it belongs to another deployment with the same name, " + owner.Deployment +
-			"; use another zone, or overwrite it with --take-over"
+		return "the name is owned by a different deployment that is also called " + owner.Deployment + "; use another DNS zone, or " +
+			"replace its records with --overwrite"
 	default:
-		return "it belongs to the deployment " + owner.Deployment + "; use another zone, or overwrite it with --take-over"
+		return "the name is owned by deployment " + owner.Deployment + "; use another DNS zone, or replace its records with --overwrite"
 	}
-	return "the ownership record " + OwnerName(name) + " is not ours: " + strings.Join(set.Values, ", ") +
-		"; delete it, or overwrite it with --take-over"
+	return "the ownership record " + OwnerName(name) + " does not belong to this deployment: " + strings.Join(set.Values,
+		", ") + "; delete it, or replace it with --overwrite"
 }
 
 // managed are the sets in the zone that are ours to change, each with the cluster whose truth it is.

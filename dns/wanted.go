@@ -126,5 +126,5 @@ type OutsideError struct{ Name, Zone string }
 
 // Error names both.
 func (e *OutsideError) Error() string {
-	return "name " + e.Name + " is outside zone " + Canonical(e.Zone) + ": correct spec.dns.zone or the zone of the publisher"
+	return "DNS name " + e.Name + " is outside zone " + Canonical(e.Zone) + ": correct spec.dns.zone or the publisher's zone"
 }

@@ -76,14 +76,14 @@ func (r *reconciler) findHidden(zone surroundings) {
 func (r *reconciler) hidden(zone surroundings, name string, before, after existence) string {
 	reverse := r.w.Forward != "" // what a wildcard says there of an address without a replica is right
 	if wildcard, _ := zone.wildcard(name, after); wildcard != "" && !reverse {
-		return "the wildcard " + wildcard + " would answer for it whenever it is missing; delete the wildcard, or use another zone"
+		return "the wildcard record " + wildcard + " would match this name whenever its own record is absent; delete the wildcard " +
+			"record, or use another DNS zone"
 	}
 	wildcard, missing := zone.wildcard(name, before)
 	ours := missing == name || !reverse && Within(missing, r.w.Zone)
 	if wildcard == "" || ours || r.blind {
 		return ""
 	}
-	return "the wildcard " + wildcard + " answers for all names below " + missing +
-		", and would no longer once this one exists (RFC 4592 §3.3.1); " +
-		"add the wildcard *." + missing + " with the same records first"
+	return "the wildcard record " + wildcard + " currently matches all names under " + missing + ", and creating this name would stop " +
+		"that (RFC 4592 §3.3.1); first add the wildcard *." + missing + " with the same records"
 }

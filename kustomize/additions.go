@@ -134,7 +134,7 @@ func clusterPatch(t *regions.Topology, c regions.Cluster) (string, error) {
 	}
 	text, err := indented(out)
 	if err != nil {
-		return "", fmt.Errorf("write what cluster %s has for itself: %w", c.Name, err)
+		return "", fmt.Errorf("write the overrides for cluster %s: %w", c.Name, err)
 	}
 	return text, nil
 }

@@ -35,7 +35,7 @@ func dataFields() [][]string {
 }
 
 // outsideFile is the message about a file that kustomize refuses to read because of its load restrictions.
-const outsideFile = "is a file outside of this kustomization's directory, which kustomize does not read: copy it into the directory"
+const outsideFile = "is outside the kustomization's directory, so kustomize will not load it: copy the file into that directory"
 
 // checkFiles checks every single file that a kustomization names. Files with objects and patches are converted to UTF-8; data
 // stays as it is.
@@ -70,14 +70,14 @@ func (r *baseReader) checkFile(file, field string, n *yaml.Node, name string) bo
 	}
 	switch {
 	case strings.Contains(name, "://"):
-		r.report(file, n.Line, "%s: %q is not on this machine, so its content could change without notice: copy it into spec.base",
-			field, said)
+		r.report(file, n.Line, "%s: %q is a remote resource, which is not supported because its content can change: copy it into "+
+			"spec.base", field, said)
 	case path.IsAbs(name) || !includes(dir, target):
 		r.report(file, n.Line, "%s: %q %s", field, said, outsideFile)
 	case odd:
 		r.report(file, n.Line, "%s: %q %s", field, said, why)
 	case !there:
-		r.report(file, n.Line, "%s: there is no file %q", field, said)
+		r.report(file, n.Line, "%s: file %q not found", field, said)
 	default:
 		return true
 	}

@@ -71,8 +71,8 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names around) {
 		return
 	}
 	if object.Metadata.Name == "" && object.Kind != "" && !strings.HasSuffix(object.Kind, "List") {
-		r.report(file, firstLine(doc), "%s has no metadata.name, so a second apply could not find it (generateName makes a new name each "+
-			"time): give it a name", object.Kind)
+		r.report(file, firstLine(doc), "%s has no metadata.name: set a fixed name (generateName would create a new object on every "+
+			"apply)", object.Kind)
 		return
 	}
 	switch ref := (regions.ObjectRef{APIVersion: object.APIVersion, Kind: object.Kind}); {

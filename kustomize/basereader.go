@@ -57,7 +57,7 @@ func (r *baseReader) syntax(file string, err error) {
 }
 
 func (r *baseReader) notYAML(file string, found regions.SyntaxError) {
-	r.report(file, found.Line, "this is not YAML: %s; %s", found.Message, found.Hint)
+	r.report(file, found.Line, "invalid YAML: %s; %s", found.Message, found.Hint)
 }
 
 func kustomizationNames() []string {
@@ -86,7 +86,8 @@ func (r *baseReader) readDir(dir string, outer around) {
 	file := kustomizationIn(r.tree.files, dir)
 	for _, name := range kustomizationNames() {
 		if other := path.Join(dir, name); other != file && r.tree.files[other] != nil {
-			r.report(other, 1, "this directory has %s too, and kustomize takes only one of them: remove the other", path.Base(file))
+			r.report(other, 1, "this directory also contains %s, but kustomize allows only one kustomization file: remove one of them",
+				path.Base(file))
 		}
 	}
 	root := r.kustomization(file)
@@ -117,7 +118,7 @@ func (r *baseReader) kustomization(file string) *yaml.Node {
 		return nil
 	}
 	if len(docs) == 0 || len(docs[0].Content) == 0 || docs[0].Content[0].Kind != yaml.MappingNode {
-		r.report(file, 1, "the kustomization is not a mapping")
+		r.report(file, 1, "the kustomization is not a YAML mapping")
 		return nil
 	}
 	if found, invalid := diagnoseKeys(r.tree.files[file], docs[0].Content[0]); invalid {
@@ -161,22 +162,22 @@ func (r *baseReader) notAnEntry(file, field string, entry *yaml.Node) {
 	switch {
 	case odd:
 	case strings.Contains(entry.Value, "://"):
-		why = "is not on this machine, so its content could change without notice: copy it into spec.base"
+		why = "is a remote resource, which is not supported because its content can change: copy it into spec.base"
 	case path.IsAbs(entry.Value):
-		why = "is an absolute path, which kustomize does not take: write it relative to this file"
+		why = "is an absolute path, which kustomize does not allow: use a path relative to this file"
 	case includes(target, dir):
-		why = "contains this kustomization itself, so it cannot be a part of it: name a directory beside it"
+		why = "contains this kustomization, which would create a cycle: reference a sibling directory instead"
 	case there && isDir && r.tree.isHelmChart(target):
 		why = "is a Helm chart; " + helmAdvice + " instead"
 	case there && isDir:
-		why = "is a directory without a kustomization.yaml: write one there"
+		why = "is a directory without a kustomization.yaml: create that file"
 	case there:
 		why = outsideFile
 	case r.tree.leadsOut(target):
-		why = "leads out of the directory that may be read, which is the git work tree with the topology: copy it into that, or " +
-			"allow it with --also-read"
+		why = "is outside the allowed directory (the git work tree that contains the topology): copy it into the work tree, or allow it " +
+			"with --also-read"
 	default:
-		why = "is neither a file nor a directory here; if it is a remote one, copy it into spec.base, since quorate reads nothing remote"
+		why = "does not exist locally; remote resources are not supported and must be copied into spec.base"
 	}
 	r.report(file, entry.Line, "%s: %q %s", field, entry.Value, why)
 }

@@ -72,7 +72,7 @@ func (t *baseTree) load(dir string) error {
 // unreadable is the message about something that exists but cannot be read.
 func unreadable(err error) string {
 	if err == nil {
-		return "has a name that is not in UTF-8: rename it"
+		return "has a name that is not valid UTF-8: rename it"
 	}
 	return "cannot be read: " + err.Error()
 }
@@ -103,9 +103,8 @@ func (t *baseTree) read(files fs.FS, below, name string, d fs.DirEntry) error {
 		t.largest, t.largestSize = name, info.Size()
 	}
 	if t.size += info.Size(); t.size > maxBaseBytes {
-		return fmt.Errorf("spec.base has more than %d MiB, of which %s is the largest file: name a directory that contains only the "+
-			"manifests, or move this file out of it",
-			maxBaseBytes>>20, t.name(t.largest))
+		return fmt.Errorf("spec.base exceeds the limit of %d MiB (largest file: %s): use a directory that contains only manifests, or "+
+			"move that file out", maxBaseBytes>>20, t.name(t.largest))
 	}
 	data, err := fs.ReadFile(files, below)
 	if err != nil {
@@ -120,7 +119,7 @@ func (t *baseTree) read(files fs.FS, below, name string, d fs.DirEntry) error {
 func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, error) {
 	to, err := fs.ReadLink(files, link)
 	if err != nil {
-		return "", nil, fmt.Errorf("is a link that cannot be read: %w", err)
+		return "", nil, fmt.Errorf("is a symlink that cannot be read: %w", err)
 	}
 	target, err := followed(files, link)
 	if errors.Is(err, errLeadsOut) { // it may come back, as ../base/x does in base
@@ -135,11 +134,11 @@ func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, 
 	}
 	switch {
 	case errors.Is(err, errLeadsOut):
-		return "", nil, fmt.Errorf("is a link to %s, outside of its directory: replace the link by the file itself", to)
+		return "", nil, fmt.Errorf("is a symlink to %s, which is outside its directory: replace the symlink with a copy of the file", to)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return "", nil, fmt.Errorf("is a link to %s, which cannot be read: %w", to, err)
+		return "", nil, fmt.Errorf("is a symlink to %s, which cannot be read: %w", to, err)
 	case err != nil || !info.Mode().IsRegular():
-		return "", nil, fmt.Errorf("is a link to %s, which is not a regular file: name that itself", to)
+		return "", nil, fmt.Errorf("is a symlink to %s, which is not a regular file: reference the target directly", to)
 	}
 	return target, info, nil
 }

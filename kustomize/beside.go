@@ -55,10 +55,10 @@ func (r *besideReader) add(a regions.Addition) regions.Problem {
 	var err error
 	switch {
 	case a.Component != "":
-		p.Code, hint = regions.CodeInvalidComponent, "name the directory of a kustomize component, relative to the topology file"
+		p.Code, hint = regions.CodeInvalidComponent, "specify the directory of a kustomize component, relative to the topology file"
 		err = r.component(path.Clean(a.Component))
 	case a.Patch.Path != "":
-		p.Code, p.Path, hint = regions.CodeInvalidPatch, a.Path+".path", "name the file with the patch, relative to the topology file"
+		p.Code, p.Path, hint = regions.CodeInvalidPatch, a.Path+".path", "specify the path of a patch file, relative to the topology file"
 		file := path.Clean(a.Patch.Path)
 		if _, err = r.file(file); err == nil {
 			err = r.toUTF8(file)
@@ -96,16 +96,17 @@ func (r *besideReader) file(name string) ([]byte, error) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, misnamed("there is no file " + name + " beside the topology")
+		return nil, misnamed("file " + name + " not found in the topology's directory")
 	case errors.Is(err, errLeadsOut):
-		return nil, fmt.Errorf("%s is a link that leads out of the topology's directory: replace the link by the file itself", name)
+		return nil, fmt.Errorf("%s is a symlink that points outside the topology's directory: replace the symlink with a copy of the "+
+			"file", name)
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	case !info.Mode().IsRegular():
 		return nil, misnamed(name + " is not a file")
 	}
 	if r.size += int(info.Size()); r.size > maxBesideBytes {
-		return nil, fmt.Errorf("with %s, components and patches have more than %d MiB", name, maxBesideBytes>>20)
+		return nil, fmt.Errorf("%s takes the total size of components and patches over the limit of %d MiB", name, maxBesideBytes>>20)
 	}
 	if r.files[name], err = fs.ReadFile(r.root, real); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
@@ -118,7 +119,7 @@ func (r *besideReader) directory(dir string) error {
 	return fs.WalkDir(r.root, dir, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			return misnamed("there is no directory " + dir + " beside the topology")
+			return misnamed("directory " + dir + " not found in the topology's directory")
 		case err != nil:
 			return fmt.Errorf("read %s: %w", dir, err)
 		case d.IsDir() && d.Name() == ".git":

@@ -28,14 +28,12 @@ func checkAutoscaled(pools []regions.PoolSize, objects []map[string]any) []error
 		switch {
 		case !scaled:
 		case o["kind"] == verticalAutoscaler:
-			errs = append(errs, fmt.Errorf("%s %s restarts replicas of StatefulSet %s to change their resources, in several clusters at "+
-				"once and without regard to the quorum: set updatePolicy: {updateMode: \"Off\"} to have its advice alone, or take it out "+
-				"of spec.base",
-				o["kind"], nameOf(o), set))
+			errs = append(errs, fmt.Errorf("%s %s would restart pods of StatefulSet %s to resize them, in several clusters at once and "+
+				"without checking the quorum: set updatePolicy: {updateMode: \"Off\"} to get recommendations only, or remove it from "+
+				"spec.base", o["kind"], nameOf(o), set))
 		default:
-			errs = append(errs, fmt.Errorf("%s %s scales StatefulSet %s, and would remove replicas without regard to the quorum; the "+
-				"topology sets their number: take it out of spec.base",
-				o["kind"], nameOf(o), set))
+			errs = append(errs, fmt.Errorf("%s %s scales StatefulSet %s and could remove replicas without checking the quorum: remove "+
+				"the autoscaler from spec.base, and set the replica count in the topology", o["kind"], nameOf(o), set))
 		}
 	}
 	return errs

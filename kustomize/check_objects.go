@@ -15,8 +15,8 @@ func checkNamed(set map[string]any, objects []map[string]any) []error {
 	name := nameOf(set)
 	var errs []error
 	if start, _ := field(set, "spec", "ordinals", "start").(int64); start != 0 {
-		errs = append(errs, fmt.Errorf("StatefulSet %s numbers its replicas from %d (spec.ordinals.start), but quorate counts from 0: "+
-			"remove this field from spec.base", name, start))
+		errs = append(errs, fmt.Errorf("the ordinals of StatefulSet %s start at %d (spec.ordinals.start), but quorate requires them to "+
+			"start at 0: remove this field from spec.base", name, start))
 	}
 	if err := checkGoverned(set, objects); err != nil {
 		errs = append(errs, err)
@@ -28,24 +28,24 @@ func checkGoverned(set map[string]any, objects []map[string]any) error {
 	name := nameOf(set)
 	service, _ := field(set, "spec", "serviceName").(string)
 	if service == "" {
-		return fmt.Errorf("StatefulSet %s has no governing Service (spec.serviceName), from which quorate reads the addresses of its "+
-			"replicas: put a headless Service into spec.base and name it there", name)
+		return fmt.Errorf("StatefulSet %s has no governing Service (spec.serviceName), which quorate needs to discover pod addresses: "+
+			"add a headless Service to spec.base and set spec.serviceName to its name", name)
 	}
 	i := slices.IndexFunc(objects, func(o map[string]any) bool { return regions.IsKind(o, "Service") && nameOf(o) == service })
 	if i < 0 {
-		return fmt.Errorf("StatefulSet %s names the governing Service %s (spec.serviceName), which is not in spec.base: add it, since "+
-			"quorate reads the addresses of the replicas from it", name, service)
+		return fmt.Errorf("the governing Service %s (spec.serviceName) of StatefulSet %s is not in spec.base: add it, because quorate "+
+			"discovers pod addresses from its endpoints", service, name)
 	}
 	selector, _ := field(objects[i], "spec", "selector").(map[string]any)
 	if len(selector) == 0 {
-		return fmt.Errorf("governing Service %s has no selector, so it finds no pod of StatefulSet %s: %s", service, name, anotherService)
+		return fmt.Errorf("governing Service %s has no selector, so it matches no pods of StatefulSet %s: %s", service, name,
+			anotherService)
 	}
 	labels, _ := field(set, "spec", "template", "metadata", "labels").(map[string]any)
 	for _, key := range slices.Sorted(maps.Keys(selector)) {
 		if have, ok := labels[key]; !ok || !reflect.DeepEqual(have, selector[key]) {
-			return fmt.Errorf("governing Service %s selects pods with %s=%v, but the pods of StatefulSet %s have %s, so quorate could "+
-				"not read their addresses: %s",
-				service, key, selector[key], name, labelText(key, have, ok), anotherService)
+			return fmt.Errorf("governing Service %s selects pods with %s=%v, but the pods of StatefulSet %s have %s, so quorate cannot "+
+				"discover their addresses: %s", service, key, selector[key], name, labelText(key, have, ok), anotherService)
 		}
 	}
 	return nil
@@ -53,8 +53,8 @@ func checkGoverned(set map[string]any, objects []map[string]any) error {
 
 // anotherService is the advice about a Service that does not find all pods of its StatefulSet. That may be intended: Patroni
 // has a Service that only leads to the leader.
-const anotherService = "correct its selector; or, where it leads to a leader alone on purpose, leave it and name a headless Service for " +
-	"all pods in spec.serviceName"
+const anotherService = "fix the selector or, if the Service intentionally selects only the leader, set spec.serviceName to a headless " +
+	"Service that selects all pods"
 
 func labelText(key string, value any, has bool) string {
 	if !has {
@@ -68,8 +68,8 @@ func checkJobTTL(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {
 		if regions.IsKind(o, "Job") && field(o, "spec", "ttlSecondsAfterFinished") != nil {
-			errs = append(errs, fmt.Errorf("the one-time Job %s is deleted after it has finished (spec.ttlSecondsAfterFinished), so "+
-				"every apply would run it again: remove this field, or take the Job out of spec.base", nameOf(o)))
+			errs = append(errs, fmt.Errorf("Job %s is deleted after it finishes (spec.ttlSecondsAfterFinished), so every apply would "+
+				"run it again: remove this field, or remove the Job from spec.base", nameOf(o)))
 		}
 	}
 	return errs

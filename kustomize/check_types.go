@@ -44,7 +44,7 @@ func checkVersions(objects []map[string]any) []error {
 		}
 		for _, group := range kinds().PrioritizedVersionsAllGroups() {
 			if kinds().Recognizes(group.WithKind(kind)) {
-				errs = append(errs, fmt.Errorf("%s %s has apiVersion %s, under which no API server knows this kind: write %s", kind,
+				errs = append(errs, fmt.Errorf("%s %s has apiVersion %s, which Kubernetes does not serve for this kind: use %s", kind,
 					nameOf(o), version, group))
 				break
 			}
@@ -79,7 +79,7 @@ func explainType(object map[string]any, typed any) error {
 	}
 	err = json.Unmarshal(encoded, typed)
 	if place, name, value := badQuantity(object); errors.Is(err, resource.ErrFormatWrong) && place != "" {
-		return fmt.Errorf("%s: %q is not a quantity of Kubernetes: %s", place, value, regions.QuantityHint(name, value))
+		return fmt.Errorf("%s: %q is not a valid Kubernetes quantity: %s", place, value, regions.QuantityHint(name, value))
 	}
 	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	if !ok {
@@ -88,22 +88,21 @@ func explainType(object map[string]any, typed any) error {
 	place, is := wrong.Field, wrong.Value
 	takesText := wrong.Type.Kind() == reflect.String
 	if keys, value := noText(field(object, strings.Split(place, ".")...)); takesText && len(keys) > 1 {
-		return fmt.Errorf("%s: the values of %s are no text, and Kubernetes takes only text there: write them in quotes", place,
-			strings.Join(keys, ", "))
+		return fmt.Errorf("%s: the values of %s must be strings: quote them", place, strings.Join(keys, ", "))
 	} else if takesText && len(keys) == 1 {
 		place, is = place+"."+keys[0], kindOf(value)
 	}
-	words := map[string]string{"number": "a number", "bool": "a truth value", "string": "text", "array": "a list", "object": "a mapping"}
+	words := map[string]string{"number": "a number", "bool": "a boolean", "string": "a string", "array": "a list", "object": "a mapping"}
 	said := cmp.Or(words[is], is)
 	switch {
 	case takesText && (is == "array" || is == "object"):
-		return fmt.Errorf("%s is %s, where Kubernetes takes only text", place, said)
+		return fmt.Errorf("%s is %s, but must be a string", place, said)
 	case takesText:
-		return fmt.Errorf("%s is %s, where Kubernetes takes only text: write it in quotes", place, said)
+		return fmt.Errorf("%s is %s, but must be a string: quote it", place, said)
 	case is == "string":
-		return fmt.Errorf("%s is text, which Kubernetes does not take there: write a number or a truth value without quotes", place)
+		return fmt.Errorf("%s must not be a string: write a number or boolean without quotes", place)
 	}
-	return fmt.Errorf("%s is %s, which Kubernetes does not take there", place, said)
+	return fmt.Errorf("%s is %s, which is the wrong type for this field", place, said)
 }
 
 // badQuantity returns the first amount of a resource that Kubernetes cannot read, and where it is, since the decoder does not say.

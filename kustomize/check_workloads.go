@@ -19,8 +19,8 @@ func checkWorkloads(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {
 		if o["sops"] != nil {
-			errs = append(errs, fmt.Errorf("%s %s is encrypted by SOPS, and quorate decrypts nothing: make sure that the clusters have it "+
-				"already, take it out of spec.base, and refer to it by its name", o["kind"], nameOf(o)))
+			errs = append(errs, fmt.Errorf("%s %s is encrypted with SOPS, which quorate does not decrypt: create the object in the "+
+				"clusters separately, remove it from spec.base, and reference it by name", o["kind"], nameOf(o)))
 		}
 		for _, err := range checkWorkload(o) {
 			if err != nil {
@@ -59,22 +59,22 @@ func checkSelector(spec, template map[string]any) error {
 		return nil // a value of the wrong type, which checkTypes reports
 	}
 	if len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
-		return errors.New("it has no selector, which every API server refuses: write selector: {matchLabels: …} with labels of its pods")
+		return errors.New("spec.selector is required: add selector: {matchLabels: …} with the labels of the pod template")
 	}
 	chosen, err := metav1.LabelSelectorAsSelector(&selector)
 	if err != nil {
-		return fmt.Errorf("its selector is not valid: %w", err)
+		return fmt.Errorf("spec.selector is invalid: %w", err)
 	}
 	if !chosen.Matches(labels.Set(pods.Labels)) {
-		return fmt.Errorf("its selector (%s) does not match the labels of its pods (%s), which every API server refuses: correct one of "+
-			"the two", chosen, labels.Set(pods.Labels))
+		return fmt.Errorf("spec.selector (%s) does not match the pod template labels (%s): change either so that they match", chosen,
+			labels.Set(pods.Labels))
 	}
 	return nil
 }
 
 func checkRestarts(template map[string]any) error {
 	if policy := field(template, "spec", "restartPolicy"); policy != nil && policy != "Always" {
-		return fmt.Errorf("its pods have restartPolicy %v, which every API server refuses here: remove it", policy)
+		return fmt.Errorf("restartPolicy %v is not allowed in the pod template of this kind: remove the field", policy)
 	}
 	return nil
 }
@@ -93,13 +93,13 @@ func checkContainers(template map[string]any, claims []map[string]any) []error {
 	for _, container := range append(listOf(pod, "initContainers"), listOf(pod, "containers")...) {
 		name := container["name"]
 		if seen[name] {
-			errs = append(errs, fmt.Errorf("two of its containers are called %v, which every API server refuses: rename one", name))
+			errs = append(errs, fmt.Errorf("duplicate container name %v: rename one of the containers", name))
 		}
 		seen[name] = true
 		for _, mount := range listOf(container, "volumeMounts") {
 			if !volumes[mount["name"]] {
-				errs = append(errs, fmt.Errorf("container %v mounts volume %v, which the pod does not have, and every API server refuses "+
-					"that: add the volume, or correct the name", name, mount["name"]))
+				errs = append(errs, fmt.Errorf("container %v mounts volume %v, which the pod template does not define: add the volume, "+
+					"or correct the name", name, mount["name"]))
 			}
 		}
 		errs = append(errs, checkImage(name, container["image"]), checkDashes(name, container))
@@ -114,8 +114,8 @@ func checkDashes(name any, container map[string]any) error {
 		for _, word := range words {
 			text, _ := word.(string)
 			if flag := strings.TrimLeft(text, "\u2010\u2011\u2012\u2013\u2014\u2212"); flag != text && flag != "" {
-				return fmt.Errorf("container %v is started with %q, whose dash is none of the keyboard's: write --%s", name, text,
-					strings.TrimLeft(flag, "-"))
+				return fmt.Errorf("container %v has the argument %q, which starts with a Unicode dash instead of ASCII hyphens: use "+
+					"--%s", name, text, strings.TrimLeft(flag, "-"))
 			}
 		}
 	}
@@ -138,17 +138,17 @@ func listOf(object map[string]any, key string) []map[string]any {
 func checkImage(container, image any) error {
 	name, _ := image.(string)
 	if name == "" {
-		return fmt.Errorf("container %v has no image: write one", container)
+		return fmt.Errorf("container %v has no image: set the image field", container)
 	}
 	if strings.TrimSpace(name) == "" {
 		return nil // others fill it in, such as an image trigger of OpenShift
 	}
 	if _, err := reference.ParseNormalizedNamed(name); err != nil {
 		if left := regions.Unfilled(name); left != "" {
-			return fmt.Errorf("container %v has image %q, with which no pod starts: %s, and quorate fills in nothing; write the value, "+
-				"or have the tool do it that you prepare spec.base with", container, name, left)
+			return fmt.Errorf("container %v has an invalid image reference %q: %s, and quorate does not substitute variables; set the "+
+				"value, or substitute it when you generate spec.base", container, name, left)
 		}
-		return fmt.Errorf("container %v has image %q, with which no pod starts: %w", container, name, err)
+		return fmt.Errorf("container %v has an invalid image reference %q: %w", container, name, err)
 	}
 	return nil
 }

@@ -22,8 +22,8 @@ func (r *besideReader) component(dir string) error {
 		return err
 	}
 	if kind := text(root, "kind"); kind != "Component" {
-		return fmt.Errorf("%s has kind %q, so kustomize does not take it as a component: write apiVersion: "+
-			"kustomize.config.k8s.io/v1alpha1 and kind: Component", file, kind)
+		return fmt.Errorf("%s has kind %q, so it is not a kustomize component: set apiVersion: kustomize.config.k8s.io/v1alpha1 and "+
+			"kind: Component", file, kind)
 	}
 	return nil
 }
@@ -55,8 +55,8 @@ func (r *besideReader) kustomization(dir string) error {
 		return fmt.Errorf("%s:%d: %s is not supported; %s instead", file, line, field, helmAdvice)
 	}
 	if remote := remoteFile(root); remote != nil {
-		return fmt.Errorf("%s:%d: %q is not on this machine, so its content could change without notice: copy it beside the topology", file,
-			remote.Line, remote.Value)
+		return fmt.Errorf("%s:%d: %q is a remote resource, which is not supported because its content can change: copy it into the "+
+			"topology's directory", file, remote.Line, remote.Value)
 	}
 	for _, field := range []string{"resources", "bases", "components", "generators", "transformers", "validators"} {
 		list := child(root, field)
@@ -79,11 +79,11 @@ func (r *besideReader) entry(file string, entry *yaml.Node) error {
 		return nil
 	}
 	if path.IsAbs(entry.Value) || target == ".." || strings.HasPrefix(target, "../") {
-		return fmt.Errorf("%s:%d: %q is outside of the topology's directory: copy it there", file, entry.Line, entry.Value)
+		return fmt.Errorf("%s:%d: %q is outside the topology's directory: copy it into that directory", file, entry.Line, entry.Value)
 	}
 	if err := r.kustomization(target); err != nil {
-		return fmt.Errorf("%s:%d: %q is not a file of this directory, and no other kustomize directory that can be read: %s", file,
-			entry.Line, entry.Value, err.Error())
+		return fmt.Errorf("%s:%d: %q is neither a file in this directory nor a readable kustomize directory: %s", file, entry.Line,
+			entry.Value, err.Error())
 	}
 	return nil
 }
@@ -95,10 +95,10 @@ func (r *besideReader) mapping(file string) (*yaml.Node, error) {
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(r.files[file], &doc); err != nil {
-		return nil, fmt.Errorf("%s is not YAML: %w", file, regions.ExplainYAML(err, r.files[file]))
+		return nil, fmt.Errorf("%s is not valid YAML: %w", file, regions.ExplainYAML(err, r.files[file]))
 	}
 	if len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("%s is not a mapping of fields", file)
+		return nil, fmt.Errorf("%s is not a YAML mapping", file)
 	}
 	if found, invalid := diagnoseKeys(r.files[file], doc.Content[0]); invalid {
 		return nil, fmt.Errorf("%s has an unknown field: %w", file, found)

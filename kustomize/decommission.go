@@ -71,7 +71,7 @@ func (c *ClusterName) check(place string) []error {
 
 func checkPattern(place, pattern string) []error {
 	if _, err := regexp.Compile(pattern); err != nil || pattern == "" {
-		return []error{fmt.Errorf("%s: %q is not a regular expression", place, pattern)}
+		return []error{fmt.Errorf("%s: %q is not a valid regular expression", place, pattern)}
 	}
 	return nil
 }

@@ -38,15 +38,15 @@ func parseTemplate(name, source string) (fileTemplate, error) {
 	m := fileTemplate{name: name, trees: map[string]*parse.Tree{}}
 	shared, err := fs.Glob(profiles.Shared(), "*.tmpl")
 	if err != nil {
-		return m, fmt.Errorf("list what the profiles share: %w", err)
+		return m, fmt.Errorf("list the shared profile templates: %w", err)
 	}
 	for _, file := range shared {
 		text, err := fs.ReadFile(profiles.Shared(), file)
 		if err != nil {
-			return m, fmt.Errorf("read what the profiles share: %w", err)
+			return m, fmt.Errorf("read a shared profile template: %w", err)
 		}
 		if err := m.parse(file, string(text)); err != nil {
-			return m, fmt.Errorf("parse what the profiles share: %w", err)
+			return m, fmt.Errorf("parse a shared profile template: %w", err)
 		}
 	}
 	return m, m.parse(name, source)
@@ -69,13 +69,13 @@ func (m fileTemplate) expand(v any) ([]byte, error) {
 func (m fileTemplate) call(out *bytes.Buffer, name string, v any) error {
 	tree := m.trees[name]
 	if tree == nil {
-		return fmt.Errorf("there is no template %q", name)
+		return fmt.Errorf("template %q not found", name)
 	}
 	return m.walk(out, scope{dot: v, variables: map[string]any{"$": v}}, tree.Root)
 }
 
 // errUnsupported is the error for features of text/template that are not supported here.
-var errUnsupported = errors.New("templates of manifests have no such thing")
+var errUnsupported = errors.New("this syntax is not supported in manifest templates")
 
 func (m fileTemplate) walk(out *bytes.Buffer, s scope, list *parse.ListNode) error {
 	if list == nil { // there is no else

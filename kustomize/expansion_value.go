@@ -65,7 +65,7 @@ func member(v any, names []string) (any, error) {
 		default: // nothing else has members
 		}
 		if !found.IsValid() {
-			return nil, fmt.Errorf("there is no %s in a %T", name, v)
+			return nil, fmt.Errorf("type %T has no field or method %s", v, name)
 		}
 		v = found.Interface()
 	}
@@ -85,7 +85,7 @@ func index(of, key any) (any, error) {
 		}
 		return reflect.Zero(v.Type().Elem()).Interface(), nil
 	}
-	return nil, fmt.Errorf("a %T has no element %v", of, key)
+	return nil, fmt.Errorf("value of type %T has no element %v", of, key)
 }
 
 // truth reports whether a value counts as true: it is neither empty nor zero.
@@ -103,13 +103,13 @@ func invoke(function any, arguments []any) (any, error) {
 	f := reflect.ValueOf(function)
 	takes := f.Type()
 	if len(arguments) != takes.NumIn() && !takes.IsVariadic() {
-		return nil, fmt.Errorf("%d arguments are given, and %d are needed", len(arguments), takes.NumIn())
+		return nil, fmt.Errorf("got %d arguments, expected %d", len(arguments), takes.NumIn())
 	}
 	in := make([]reflect.Value, len(arguments))
 	for i, argument := range arguments {
 		in[i] = reflect.ValueOf(argument)
 		if !takes.IsVariadic() && !in[i].Type().AssignableTo(takes.In(i)) {
-			return nil, fmt.Errorf("argument %d is a %T, and a %s is needed", i+1, argument, takes.In(i))
+			return nil, fmt.Errorf("argument %d has type %T, expected %s", i+1, argument, takes.In(i))
 		}
 	}
 	out := f.Call(in)

@@ -24,11 +24,11 @@ func (h Hook) Done(output string) bool {
 func (h Hook) Extract(output string) (string, error) {
 	re, err := regexp.Compile(h.Value)
 	if err != nil {
-		return "", fmt.Errorf("compile the expression of %q: %w", strings.Join(h.Argv, " "), err)
+		return "", fmt.Errorf("compile the output pattern for %q: %w", strings.Join(h.Argv, " "), err)
 	}
 	m := re.FindStringSubmatch(output)
 	if len(m) != 2 {
-		return "", fmt.Errorf("the output of %q has no value of the form %s: %q", strings.Join(h.Argv, " "), h.Value, output)
+		return "", fmt.Errorf("the output of %q does not match the pattern %s: %q", strings.Join(h.Argv, " "), h.Value, output)
 	}
 	return m[1], nil
 }
@@ -65,7 +65,7 @@ func (o Obstacle) Answer(stdout string, err error, away ...string) []string {
 		return nil
 	}
 	why, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-	return []string{fmt.Sprintf("the database could not be asked %s (%s): if that is in the way, only the last step of the upgrade waits",
+	return []string{fmt.Sprintf("could not check %s (%s); at worst, this blocks only the last step of the upgrade (finalization)",
 		o.Asks, why)}
 }
 
@@ -73,7 +73,7 @@ func (o Obstacle) Answer(stdout string, err error, away ...string) []string {
 func (a Audit) Numbers(output string) (map[int]bool, error) {
 	re, err := regexp.Compile(a.Read.Value)
 	if err != nil {
-		return nil, fmt.Errorf("compile the expression of %q: %w", strings.Join(a.Read.Argv, " "), err)
+		return nil, fmt.Errorf("compile the output pattern for %q: %w", strings.Join(a.Read.Argv, " "), err)
 	}
 	out := map[int]bool{}
 	for _, m := range re.FindAllStringSubmatch(output, -1) {

@@ -22,11 +22,11 @@ func FoundingFile(cluster string) string { return path.Join("founding", cluster+
 
 const foundingText = `%[1]s
 #
-# Lets the replicas of cluster %[2]s found the database. Only an installation without
-# quorate needs it: create it once (kubectl create -f), and keep it out of what Argo CD
-# or Flux applies. As long as it stands, replicas with empty disks found a database
-# of their own. Once all members have started, close it in every cluster, by
-# quorate apply or by:
+# Allows the replicas in cluster %[2]s to bootstrap the database. It is only needed to
+# install without quorate: create it once (kubectl create -f), and do not let Argo CD
+# or Flux apply it. While it has these values, replicas with empty volumes will
+# bootstrap a separate database. Once all members have started, disable bootstrapping
+# in every cluster with quorate apply, or with:
 #
 #   kubectl -n %[3]s patch configmap %[4]s -p '{"data":{"%[5]s":"%[9]s","%[7]s":"%[10]s"}}'
 apiVersion: v1

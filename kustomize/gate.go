@@ -31,7 +31,7 @@ func (g Gate) WhileFull() Gate {
 func (g Gate) check(place string, port int) []error {
 	errs := checkDuration(place+".interval", g.Interval)
 	if len(g.Tables) == 0 {
-		errs = append(errs, fmt.Errorf("%s.tables is empty: the gate checks nothing", place))
+		errs = append(errs, fmt.Errorf("%s.tables is empty: the health check needs at least one table", place))
 	}
 	for i, t := range g.Tables {
 		errs = append(errs, t.check(fmt.Sprintf("%s.tables[%d]", place, i), port)...)

@@ -38,7 +38,7 @@ func (h Hook) check(place string, port int) []error {
 	case err != nil:
 		errs = append(errs, fmt.Errorf("%s.value: %w", place, err))
 	case h.Value != "" && re.NumSubexp() != 1:
-		errs = append(errs, fmt.Errorf("%s.value: %s must have exactly one group", place, h.Value))
+		errs = append(errs, fmt.Errorf("%s.value: %s must have exactly one capture group", place, h.Value))
 	}
 	return errs
 }

@@ -46,8 +46,8 @@ func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after 
 		errs = append(errs, governing.errs...)
 	}
 	if list := memberList(t); list != "" && named(after, "ConfigMap", list) != nil {
-		errs = append(errs, fmt.Errorf("ConfigMap %s is written by runs, and whoever applies the overlay would undo that: leave it out",
-			list))
+		errs = append(errs, fmt.Errorf("ConfigMap %s is managed by quorate at run time, and applying the overlay would overwrite it: "+
+			"remove it from your manifests", list))
 	}
 	return inCluster(c, errs).ErrorOrNil()
 }
@@ -69,22 +69,22 @@ type kept struct {
 }
 
 func (k *kept) changed(what string, before, after any) {
-	k.errs = append(k.errs, fmt.Errorf("%s: %s was changed from %s to %s, and quorate relies on it: leave it as it is", k.what, what,
-		inWords(before), inWords(after)))
+	k.errs = append(k.errs, fmt.Errorf("%s: a patch or component changes %s from %s to %s, but quorate depends on this setting: remove "+
+		"that change", k.what, what, inWords(before), inWords(after)))
 }
 
 // inWords returns a value on one line.
 func inWords(v any) string {
 	switch value := v.(type) {
 	case nil:
-		return "nothing"
+		return "(unset)"
 	case string:
 		return value
 	case []string:
 		if len(value) > 0 {
 			return strings.Join(value, " ")
 		}
-		return "nothing"
+		return "(unset)"
 	}
 	var out strings.Builder
 	encoder := json.NewEncoder(&out)
@@ -111,7 +111,7 @@ func (k *kept) labels() {
 	before, _ := field(k.before, "spec", "template", "metadata", "labels").(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if after := field(k.after, "spec", "template", "metadata", "labels", name); after != before[name] {
-			k.changed("label "+name+" of the pods", before[name], after)
+			k.changed("pod label "+name, before[name], after)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (k *kept) volumes() {
 	}
 	for _, name := range names(k.before) {
 		if after := names(k.after); !slices.Contains(after, name) {
-			k.changed("the volume claim template "+name, name, after)
+			k.changed("volumeClaimTemplate "+name, name, after)
 		}
 	}
 }
@@ -154,7 +154,7 @@ func (k *kept) zone() {
 		return
 	}
 	if len(after) == 0 || slices.ContainsFunc(after, func(term any) bool { return !reflect.DeepEqual(pin(term), pin(before[0])) }) {
-		k.changed("the node affinity to its zone", before, after)
+		k.changed("the availability zone node affinity", before, after)
 	}
 }
 
@@ -162,7 +162,7 @@ func (k *kept) zone() {
 func (k *kept) container(p Profile) {
 	before, after := containerOf(k.before, p.Container), containerOf(k.after, p.Container)
 	if after == nil {
-		k.changed("the database's container", p.Container, nil)
+		k.changed("the name of the database container", p.Container, nil)
 		return
 	}
 	k.ports("containerPort", before, after, "ports")
@@ -183,7 +183,7 @@ func (k *kept) container(p Profile) {
 
 func (k *kept) variable(name, container string, before, after map[string]any) {
 	if v, now := variableOf(before, name), variableOf(after, name); !reflect.DeepEqual(v, now) {
-		k.changed("variable "+name+" of container "+container, v, now)
+		k.changed("environment variable "+name+" of container "+container, v, now)
 	}
 }
 

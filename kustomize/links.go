@@ -8,7 +8,7 @@ import (
 )
 
 // errLeadsOut is the error for a link that leads out of its file system.
-var errLeadsOut = errors.New("leads out of its directory")
+var errLeadsOut = errors.New("points outside its directory")
 
 // maxLinks is how many links may be on the way to a file; if there are more, they form a loop. Linux has the same limit
 // (path_resolution(7)).
@@ -39,7 +39,7 @@ func followed(root fs.FS, name string) (string, error) {
 		case path.IsAbs(to):
 			return "", errLeadsOut
 		case links > maxLinks:
-			return "", errors.New("its links lead in a circle")
+			return "", errors.New("too many levels of symbolic links")
 		}
 		rest = append(strings.Split(to, "/"), rest...)
 	}

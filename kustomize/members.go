@@ -68,7 +68,7 @@ func (a Address) Wanted(host string, port int) string { return expand(a.Value, h
 func (a Address) check(place string, port int) []error {
 	errs := append(a.Ask.check(place+".ask", port), a.Change.checkAbout(place+".change", port)...)
 	if a.Key == "" || a.KeyValue == "" || a.Member == "" || a.Column == "" || a.Value == "" {
-		errs = append(errs, errors.New(place+": key, keyValue, member, column and value are all needed"))
+		errs = append(errs, errors.New(place+": key, keyValue, member, column and value are required"))
 	}
 	return errs
 }
@@ -112,7 +112,7 @@ func (m Members) check(place string, port int) []error {
 		errs = append(errs, fmt.Errorf("%s.notYet: %w", place, err))
 	}
 	if re, err := regexp.Compile(m.Remaining); m.Remaining != "" && (err != nil || re.NumSubexp() != 1) {
-		errs = append(errs, fmt.Errorf("%s.remaining: %q is no regular expression with one group", place, m.Remaining))
+		errs = append(errs, fmt.Errorf("%s.remaining: %q is not a regular expression with one capture group", place, m.Remaining))
 	}
 	errs = append(errs, checkPlaceholders(place+".listedAs", m.ListedAs, port)...)
 	errs = slices.Concat(errs, m.Recovery.check(place+".recovery", port), m.Checks.check(place+".checks"),
@@ -121,7 +121,7 @@ func (m Members) check(place string, port int) []error {
 		errs = append(errs, m.Address.check(place+".address", port)...)
 	}
 	if strings.ContainsAny(m.ListedIn, ",\n") {
-		errs = append(errs, errors.New(place+".listedIn: the beginning of an argument cannot have a comma or a line break"))
+		errs = append(errs, errors.New(place+".listedIn: the argument prefix must not contain a comma or a line break"))
 	}
 	return errs
 }

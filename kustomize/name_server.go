@@ -68,18 +68,18 @@ type nameServerValues struct {
 func renderNameServer(files map[string][]byte, dir string, t *regions.Topology, c regions.Cluster, services map[string]string) error {
 	v, err := newNameServerValues(services, t, c)
 	if err != nil {
-		return fmt.Errorf("render the name server: %w", err)
+		return fmt.Errorf("render the in-cluster DNS server: %w", err)
 	}
 	to := path.Join(dir, nameServerDir)
 	if err := expandTemplates(files, nameServerTemplates, nameServerDir, to, v); err != nil {
-		return fmt.Errorf("render the name server: %w", err)
+		return fmt.Errorf("render the in-cluster DNS server: %w", err)
 	}
 	// The Deployment contains the digest of the Corefile, so that has to be written first.
 	if v.Digest, err = nameServerDigest(t, files[path.Join(to, "Corefile")]); err != nil {
-		return fmt.Errorf("render the name server: %w", err)
+		return fmt.Errorf("render the in-cluster DNS server: %w", err)
 	}
 	if err := expandTemplates(files, nameServerTemplates, nameServerDir, to, v); err != nil {
-		return fmt.Errorf("render the name server: %w", err)
+		return fmt.Errorf("render the in-cluster DNS server: %w", err)
 	}
 	return nil
 }
@@ -87,8 +87,7 @@ func renderNameServer(files map[string][]byte, dir string, t *regions.Topology, 
 func newNameServerValues(governing map[string]string, t *regions.Topology, c regions.Cluster) (nameServerValues, error) {
 	in := t.NameServerInCluster()
 	if len(c.DNSServers) == 0 || len(c.PodCIDRs) == 0 {
-		return nameServerValues{}, errors.New("the name server inside the clusters needs dnsServers and podCIDRs: its address, and whom " +
-			"it may answer")
+		return nameServerValues{}, errors.New("dnsServers (the server's address) and podCIDRs (the clients that may query it) are required")
 	}
 	canonical, err := regions.Canonical(t.WithAdditions("", nil)) // it serves names, and reads no files
 	if err != nil {
@@ -174,7 +173,7 @@ func nameServerDigest(t *regions.Topology, corefile []byte) (string, error) {
 	}
 	encoded, err := json.Marshal(told)
 	if err != nil {
-		return "", fmt.Errorf("digest the names of %s: %w", t.Metadata.Name, err)
+		return "", fmt.Errorf("hash the DNS configuration of %s: %w", t.Metadata.Name, err)
 	}
 	sum := sha256.Sum256(encoded)
 	return "sha256:" + hex.EncodeToString(sum[:]), nil
@@ -212,8 +211,8 @@ func governingServices(services map[string]string, t *regions.Topology) ([]strin
 	var all *multierror.Error
 	for _, pool := range slices.Sorted(maps.Keys(pools)) {
 		if services[pool] == "" {
-			all = multierror.Append(all, fmt.Errorf("StatefulSet %s has no governing Service (spec.serviceName), so its pods have no "+
-				"names: put a headless Service into spec.base and name it there", pool))
+			all = multierror.Append(all, fmt.Errorf("StatefulSet %s has no governing Service (spec.serviceName), so its pods get no DNS "+
+				"records: add a headless Service to spec.base and set spec.serviceName to its name", pool))
 			continue
 		}
 		out = append(out, pool+"="+services[pool])
@@ -238,9 +237,8 @@ func checkServices(t *regions.Topology, objects []map[string]any) []error {
 	for _, pair := range watched {
 		pool, service, _ := strings.Cut(pair, "=")
 		if built, ok := governing[pool]; ok && built != service {
-			errs = append(errs, fmt.Errorf("the built StatefulSet %s has serviceName %q, but its manifest in spec.base says %q, which "+
-				"the name server would watch: write the right name into the manifest, not into a patch",
-				pool, built, service))
+			errs = append(errs, fmt.Errorf("StatefulSet %s has serviceName %q after patching, but the DNS server would watch Service %q "+
+				"from the manifest in spec.base: set serviceName in the manifest, not in a patch", pool, built, service))
 		}
 	}
 	return errs

@@ -36,14 +36,15 @@ func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regio
 			}
 			set := built[c.Name][at]
 			if !manifest.MountsPersistentVolume(set) {
-				warn(regions.CodeNoDataVolume, pool.Name, fmt.Sprintf("StatefulSet %s (cluster %s) has no volume that outlives its pods: "+
-					"a replica that is replaced has lost its data", pool.Name, c.Name),
-					"add volumeClaimTemplates to it in spec.base, and mount the volume where the database writes")
+				warn(regions.CodeNoDataVolume, pool.Name, fmt.Sprintf("StatefulSet %s (cluster %s) has no persistent volume: a replica "+
+					"loses its data when its pod is recreated", pool.Name, c.Name),
+					"add volumeClaimTemplates to the StatefulSet in spec.base, and mount the volume at the database's data directory")
 			}
 			if pool.Replicas > 1 && !manifest.SeparatesNodes(set) {
-				warn(regions.CodeSharedNodes, pool.Name, fmt.Sprintf("replicas of StatefulSet %s (cluster %s) may run on one "+
-					"node, and are lost with it together", pool.Name, c.Name),
-					"add to it, in spec.base, a required podAntiAffinity that selects its pods, with topologyKey "+corev1.LabelHostname)
+				warn(regions.CodeSharedNodes, pool.Name, fmt.Sprintf("replicas of StatefulSet %s (cluster %s) can be scheduled on the "+
+					"same node, so one node failure can take down several replicas", pool.Name, c.Name),
+					"in spec.base, add a required podAntiAffinity that selects the StatefulSet's pods, with topologyKey "+
+						corev1.LabelHostname)
 			}
 		}
 	}

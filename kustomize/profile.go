@@ -177,7 +177,7 @@ func loadProfile(name string, how reach) (Profile, error) {
 		p.releasedDigest, err = releasedDigest(dir, how, former)
 		return p, err
 	}
-	return Profile{}, fmt.Errorf("there is no built-in profile %q; the profiles are: %s", name, strings.Join(ProfileNames(), ", "))
+	return Profile{}, fmt.Errorf("unknown profile %q; built-in profiles: %s", name, strings.Join(ProfileNames(), ", "))
 }
 
 // readProfile decodes and checks dir/profile.yaml. place is the name of dir in errors.

@@ -78,7 +78,7 @@ func (r *Recovery) check(place string, port int) []error {
 	}
 	errs := append(r.Alarms.check(place+".alarms", port), r.Disarm.check(place+".disarm", port)...)
 	if pattern, err := regexp.Compile(r.Corrupt); err != nil || pattern.NumSubexp() != 1 {
-		errs = append(errs, fmt.Errorf("%s.corrupt: %q is not a regular expression with one group", place, r.Corrupt))
+		errs = append(errs, fmt.Errorf("%s.corrupt: %q is not a regular expression with one capture group", place, r.Corrupt))
 	}
 	invalid := slices.ContainsFunc(r.AddWithQuorumSince, func(version string) bool { return !semver.IsValid(version) })
 	if invalid || !slices.IsSortedFunc(r.AddWithQuorumSince, semver.Compare) {

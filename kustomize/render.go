@@ -156,7 +156,7 @@ func renderable(t *regions.Topology, p Profile, base fs.FS) error {
 	var all *multierror.Error
 	all = multierror.Append(all, problems(t, base)...)
 	if m := t.Spec.Network.Mode; m != "" && m != "flat" {
-		all = multierror.Append(all, fmt.Errorf("spec.network.mode: quorate does not support %q yet, only flat", m))
+		all = multierror.Append(all, fmt.Errorf("spec.network.mode: %q is not supported yet; use flat", m))
 	}
 	return all.ErrorOrNil()
 }
@@ -166,16 +166,16 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 	var errs []error
 	s := t.Spec
 	if base != nil || s.Base != "" {
-		errs = append(errs, fmt.Errorf("spec.base: profile %s brings its own manifests; use profile generic for a base of your own",
-			s.Profile))
+		errs = append(errs, fmt.Errorf("spec.base: profile %s only supports its built-in manifests; use profile generic with your own "+
+			"manifests", s.Profile))
 	}
 	// Without certificates, a topology that asks for TLS would be rendered to run unencrypted.
 	if s.TLS.Mode != "disabled" && !t.Secure() {
-		errs = append(errs, fmt.Errorf("spec.tls.mode: quorate does not support %q yet; write %s, or disabled to run without TLS",
-			s.TLS.Mode, regions.TLSBuiltin))
+		errs = append(errs, fmt.Errorf("spec.tls.mode: %q is not supported yet; use %s, or disabled to run without TLS", s.TLS.Mode,
+			regions.TLSBuiltin))
 	}
 	if z := s.Locality.Zone; z != "podLabel" && z != "none" && !t.SetPerZone() {
-		errs = append(errs, fmt.Errorf("spec.locality.zone: %q is not known", z))
+		errs = append(errs, fmt.Errorf("spec.locality.zone: unknown value %q", z))
 	}
 	errs = append(errs, zonesProblem(t)...)
 	for _, field := range [][2]string{
@@ -189,12 +189,12 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 	}
 	for _, c := range t.OrderedClusters() {
 		if t.StorageOf(c).ClassName == "" {
-			errs = append(errs, fmt.Errorf("spec.storage.className is missing, and cluster %s has none of its own", c.Name))
+			errs = append(errs, fmt.Errorf("spec.storage.className is missing, and cluster %s does not set its own StorageClass", c.Name))
 		}
 	}
 	// The name is also that of a Service, which has to start with a letter (RFC 1035), unlike that of a StatefulSet.
 	if n := t.Metadata.Name; n == "" || n[0] < 'a' || n[0] > 'z' {
-		errs = append(errs, fmt.Errorf("metadata.name: %q is also the name of a Service, which must start with a letter", n))
+		errs = append(errs, fmt.Errorf("metadata.name: %q must start with a letter, because it is also used as a Service name", n))
 	}
 	return errs
 }
@@ -206,13 +206,15 @@ func userBaseProblems(t *regions.Topology, base fs.FS) []error {
 	s := t.Spec
 	switch {
 	case base == nil && s.Base != "":
-		errs = append(errs, fmt.Errorf("spec.base: there is no directory %s", s.Base))
+		errs = append(errs, fmt.Errorf("spec.base: directory %s not found", s.Base))
 	case base == nil:
-		errs = append(errs, fmt.Errorf("spec.base is missing: profile %s has no manifests; name your kustomize directory", s.Profile))
+		errs = append(errs, fmt.Errorf("spec.base is missing: profile %s has no built-in manifests; set spec.base to your kustomize "+
+			"directory", s.Profile))
 	}
 	ignored := func(field string, set bool) {
 		if set {
-			errs = append(errs, fmt.Errorf("%s has no effect with profile %s: write it in your base and remove it here", field, s.Profile))
+			errs = append(errs, fmt.Errorf("%s has no effect with profile %s: configure it in your own manifests (spec.base) and remove "+
+				"it from the topology", field, s.Profile))
 		}
 	}
 	ignored("spec.storage", s.Storage != regions.Storage{})

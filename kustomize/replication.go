@@ -41,11 +41,11 @@ func (r Replication) check(place string, port int) []error {
 	}
 	for _, expression := range r.Voters {
 		if re, err := regexp.Compile(expression); err == nil && re.NumSubexp() != 1 {
-			errs = append(errs, fmt.Errorf("%s.voters: %s must have exactly one group", place, expression))
+			errs = append(errs, fmt.Errorf("%s.voters: %s must have exactly one capture group", place, expression))
 		}
 	}
 	if r.Name == "" || r.Rule == "" || r.Default == "" || len(r.Voters) == 0 || r.Fresh < 1 {
-		errs = append(errs, fmt.Errorf("%s: name, rule, voters, default and fresh are all needed", place))
+		errs = append(errs, fmt.Errorf("%s: name, rule, voters, default and fresh are required", place))
 	}
 	return errs
 }
@@ -63,7 +63,7 @@ func (h Hooks) checkPlacement(port int) []error {
 	}
 	errs := h.Placement.check("hooks.placement", port)
 	if h.Placement.Value == "" || h.Placement.Internal < 1 || h.Replication == nil {
-		errs = append(errs, errors.New("hooks.placement: value, internal and hooks.replication are all needed"))
+		errs = append(errs, errors.New("hooks.placement: value, internal and hooks.replication are required"))
 	}
 	return errs
 }
@@ -81,7 +81,7 @@ type Voters struct {
 func (v Voters) check(place string, port int) []error {
 	errs := v.Hook.check(place, port)
 	if v.Rows == "" || v.Of == "" {
-		errs = append(errs, fmt.Errorf("%s: rows and of are both needed", place))
+		errs = append(errs, fmt.Errorf("%s: the fields \"rows\" and \"of\" are required", place))
 	}
 	return errs
 }

@@ -47,7 +47,7 @@ func (s *Shadowing) check(place string, port int) []error {
 	}
 	errs := s.Answers.check(place+".answers", port)
 	if re, err := regexp.Compile(s.Says); err != nil || re.NumSubexp() != 1 {
-		errs = append(errs, errors.New(place+".says must be a regular expression with exactly one group"))
+		errs = append(errs, errors.New(place+".says must be a regular expression with exactly one capture group"))
 	}
 	return errs
 }

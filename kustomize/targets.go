@@ -33,8 +33,8 @@ func CheckTargets(t *regions.Topology, built map[string][]map[string]any) region
 		if !found[a.Path] {
 			problems = append(problems, regions.Problem{
 				Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: a.Path + ".target",
-				Message: "no cluster has an object that this target chooses, so the patch changes nothing",
-				Hint:    "the objects are: " + objectNames(built),
+				Message: "the target matches no object in any cluster, so the patch has no effect",
+				Hint:    "available objects: " + objectNames(built),
 			})
 		}
 	}

@@ -179,18 +179,18 @@ func (v *values) lets(t *regions.Topology, c regions.Cluster) {
 // overlayNote tells people who apply an overlay by hand what quorate does beside it.
 func overlayNote(c regions.Cluster) string {
 	return `#
-# The overlay of cluster ` + c.Name + `. You can apply it without quorate: with
-# kubectl apply -k on this directory, Argo CD or Flux. It holds the number of
-# replicas and no partition.
+# Overlay for cluster ` + c.Name + `. It can be applied without quorate, using
+# kubectl apply -k on this directory, Argo CD or Flux. It sets the replica count
+# but no rolling-update partition.
 #
-# While quorate manages the deployment, it sets two fields of each StatefulSet
-# itself, as field manager quorate-rollout: spec.replicas, and
-# spec.updateStrategy.rollingUpdate.partition, which is normally the number of
-# replicas. So a changed pod template restarts no pod until quorate lowers the
-# partition, one replica at a time over all clusters. Without that, Kubernetes would
-# update this cluster without regard to the others. If you apply the overlay by hand,
-# you become an owner of spec.replicas too; the next plan shows that and takes the
-# field back.`
+# While quorate manages the deployment, its field manager quorate-rollout owns two
+# fields of each StatefulSet: spec.replicas and
+# spec.updateStrategy.rollingUpdate.partition. The partition normally equals the
+# replica count, so a pod template change restarts no pod until quorate lowers the
+# partition, one replica at a time across all clusters. Otherwise Kubernetes would
+# update this cluster independently of the others. If you apply the overlay manually,
+# you become a co-owner of spec.replicas; the next plan reports this and reclaims
+# the field.`
 }
 
 // seedList returns join-0.<zone>:<port>,… for all slots.

@@ -78,7 +78,7 @@ func expandTemplate(files map[string][]byte, manifests fs.FS, from, to string, v
 // scalar writes a string as a YAML scalar. It is quoted if YAML 1.1 or 1.2 would read it as a number, a boolean or null.
 func scalar(s string) (string, error) {
 	if strings.ContainsAny(s, "\r\n") {
-		return "", fmt.Errorf("%q spans lines and cannot be rendered", s)
+		return "", fmt.Errorf("%q contains a line break and cannot be rendered", s)
 	}
 	out, err := yaml.Marshal(s)
 	if err != nil {

@@ -102,10 +102,10 @@ func (f Finalization) check(place string, port int) []error {
 		at := fmt.Sprintf("%s.obstacles[%d]", place, i)
 		errs = append(errs, o.check(at, port)...)
 		if o.Value == "" || o.Says == "" {
-			errs = append(errs, errors.New(at+": value and says are both needed"))
+			errs = append(errs, errors.New(at+": the fields \"value\" and \"says\" are required"))
 		}
 		if re, err := regexp.Compile(strings.ReplaceAll(o.Host, "{value}", "")); err != nil || o.Host != "" && re.NumSubexp() != 1 {
-			errs = append(errs, fmt.Errorf("%s.host: %q is no regular expression with one group", at, o.Host))
+			errs = append(errs, fmt.Errorf("%s.host: %q is not a regular expression with one capture group", at, o.Host))
 		}
 	}
 	return errs
@@ -127,17 +127,18 @@ func (u Upgrade) check(place string, port int) []error {
 
 func (p UpgradePath) check(place string) []error {
 	if len(p.Stops) == 0 {
-		return []error{errors.New(place + ".stops: there is none")}
+		return []error{errors.New(place + ".stops is empty")}
 	}
 	var errs []error
 	for i, stop := range p.Stops {
 		if !semver.IsValid(stop) || i > 0 && semver.Compare(p.Stops[i-1], stop) >= 0 {
-			errs = append(errs, fmt.Errorf("%s.stops[%d]: %q is no version such as v3.6 or v3.6.11, or not newer than the one before",
-				place, i, stop))
+			errs = append(errs, fmt.Errorf("%s.stops[%d]: %q must be a version such as v3.6 or v3.6.11, and newer than the previous "+
+				"entry", place, i, stop))
 		}
 	}
 	if semver.MajorMinor(p.KnownTo) != p.KnownTo || semver.Compare(p.Stops[len(p.Stops)-1], p.KnownTo) > 0 {
-		errs = append(errs, fmt.Errorf("%s.knownTo: %q is no minor version such as v3.7, or older than the last stop", place, p.KnownTo))
+		errs = append(errs, fmt.Errorf("%s.knownTo: %q must be a minor version such as v3.7, and not older than the last entry in "+
+			"stops", place, p.KnownTo))
 	}
 	return errs
 }

@@ -73,12 +73,12 @@ func noKustomization(t *baseTree) error {
 	}
 	switch {
 	case len(manifests) == 0 && len(below) > 0:
-		return fmt.Errorf("spec.base has no kustomization.yaml, but there is one in %s below it: name the directory that you would "+
-			"give to kubectl kustomize", strings.Join(below, ", "))
+		return fmt.Errorf("spec.base has no kustomization.yaml, but these subdirectories do: %s; set spec.base to the directory that "+
+			"you would pass to kubectl kustomize", strings.Join(below, ", "))
 	case len(manifests) == 0:
-		return errors.New("spec.base has no kustomization.yaml and no other YAML file: is it the right directory?")
+		return errors.New("spec.base contains no kustomization.yaml and no other YAML files: check the path")
 	}
-	return fmt.Errorf("spec.base has no kustomization.yaml; write one that says resources: [%s]", strings.Join(manifests, ", "))
+	return fmt.Errorf("spec.base has no kustomization.yaml; create one with resources: [%s]", strings.Join(manifests, ", "))
 }
 
 // copyInto copies the files to base/. They stay the same byte for byte, except for what kustomize could not read and what other
@@ -107,8 +107,8 @@ func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []
 		}
 		v.Pools[i].Searches, v.Pools[i].Options = dns[pool.Name].withNameServer(c.Namespace, c.DNSDomain())
 		if v.MountedAt != "" && slices.Contains(b.volumes[pool.Name], v.Volume) {
-			errs = append(errs, fmt.Errorf("spec.base: StatefulSet %s has a volume %s, and quorate needs that name for its certificates: "+
-				"give yours another one", pool.Name, v.Volume))
+			errs = append(errs, fmt.Errorf("spec.base: StatefulSet %s has a volume named %s, a name that quorate reserves for "+
+				"certificates: rename the volume", pool.Name, v.Volume))
 		}
 		if v.Image == "" && !v.Spread {
 			continue
@@ -130,22 +130,20 @@ func chooseContainer(pool, wanted string, containers []string) (string, error) {
 	case wanted != "" && slices.Contains(containers, wanted):
 		return wanted, nil
 	case wanted != "":
-		return "", fmt.Errorf("spec.container: StatefulSet %s has no container %q, only %s; if your pools run different images, write "+
-			"them in spec.base and remove spec.image and spec.container",
-			pool, wanted, strings.Join(containers, ", "))
+		return "", fmt.Errorf("spec.container: StatefulSet %s has no container %q (available: %s); if your StatefulSets run different "+
+			"images, set them in spec.base and remove spec.image and spec.container", pool, wanted, strings.Join(containers, ", "))
 	case len(containers) == 1:
 		return containers[0], nil
 	default:
-		return "", fmt.Errorf("spec.container is missing: StatefulSet %s has the containers %s; name the one whose image spec.image "+
-			"replaces",
-			pool, strings.Join(containers, ", "))
+		return "", fmt.Errorf("spec.container is missing: StatefulSet %s has the containers %s; set spec.container to the container "+
+			"that spec.image applies to", pool, strings.Join(containers, ", "))
 	}
 }
 
 // noSuchPool returns the error for a missing StatefulSet, with the existing ones. If a cluster names no pools, the StatefulSet
 // must have the name of the deployment, which its author may not know.
 func noSuchPool(c regions.Cluster, pool regions.PoolSize, sets []string) error {
-	there := "no StatefulSet of apps/v1"
+	there := "no apps/v1 StatefulSet"
 	switch len(sets) {
 	case 0:
 	case 1:
@@ -154,10 +152,10 @@ func noSuchPool(c regions.Cluster, pool regions.PoolSize, sets []string) error {
 		there = "the StatefulSets " + strings.Join(sets, ", ")
 	}
 	if len(c.Pools) == 0 && len(sets) > 0 {
-		return fmt.Errorf("replicas needs a StatefulSet named like the deployment, %q, but spec.base has %s; write pools: {%s: %d} instead",
-			pool.Name, there, sets[0], pool.Replicas)
+		return fmt.Errorf("the replicas field requires a StatefulSet with the deployment's name, %q, but spec.base has %s; use pools: "+
+			"{%s: %d} instead", pool.Name, there, sets[0], pool.Replicas)
 	}
-	return fmt.Errorf("there is no StatefulSet for pool %q: spec.base has %s", pool.Name, there)
+	return fmt.Errorf("no StatefulSet matches pool %q: spec.base has %s", pool.Name, there)
 }
 
 func isYAML(name string) bool {

@@ -43,7 +43,7 @@ func diagnoseKeys(text []byte, root *yaml.Node) (regions.SyntaxError, bool) {
 func (r *besideReader) toUTF8(file string) error {
 	text := regions.InUTF8(r.files[file])
 	if found, invalid := diagnoseYAML(text); invalid {
-		return fmt.Errorf("%s is not YAML: %w", file, found)
+		return fmt.Errorf("%s is not valid YAML: %w", file, found)
 	}
 	if losesDocuments(r.files[file]) {
 		return nil // converting it would change the objects of a running deployment; CheckEncodings warns instead

@@ -278,9 +278,9 @@ func (m *Matrix) Awaits(patience time.Duration) string {
 	for i, v := range m.asked {
 		labels[i] = v.Label
 	}
-	text := fmt.Sprintf("waiting for answers about %d names and services from %s", len(m.Names), strings.Join(labels, ", "))
+	text := fmt.Sprintf("waiting for DNS lookups of %d names and services from %s", len(m.Names), strings.Join(labels, ", "))
 	if patience > 0 {
-		text += fmt.Sprintf("; wrong ones are asked for again, for %s at most", patience)
+		text += fmt.Sprintf("; incorrect results are retried for up to %s", patience)
 	}
 	return text
 }

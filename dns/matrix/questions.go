@@ -163,7 +163,7 @@ type Vantage struct {
 func (v Vantage) answersFor(q Question) bool { return v.Asks == nil || v.Asks(q) }
 
 // ErrCannotAsk is of a question to which no answer came.
-var ErrCannotAsk = errors.New("cannot be asked")
+var ErrCannotAsk = errors.New("query failed")
 
 // CannotAsk marks the error of a question to which no answer came; nil stays nil.
 func CannotAsk(err error) error {

@@ -56,13 +56,13 @@ func (a Answer) Prove(wanted ...netip.Addr) error {
 	want = slices.Compact(want)
 	switch {
 	case len(want) == 0:
-		return errors.New("no address is wanted, so no answer can prove one")
+		return errors.New("cannot verify the DNS record: there is no expected address")
 	case a.Rcode != "NOERROR":
-		return fmt.Errorf("the server answers %s, want %s", a.Rcode, list(want))
+		return fmt.Errorf("the DNS server returned %s, expected %s", a.Rcode, list(want))
 	case !a.Authoritative:
-		return fmt.Errorf("the answer %s is not authoritative: ask a server of the zone itself", list(a.Addresses))
+		return fmt.Errorf("the response (%s) is not authoritative: query an authoritative DNS server for the zone", list(a.Addresses))
 	case !dns.AnsweredRightly(a.Addresses, want):
-		return fmt.Errorf("the server answers %s, want %s", list(a.Addresses), list(want))
+		return fmt.Errorf("the DNS server returned %s, expected %s", list(a.Addresses), list(want))
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (c Client) asking(server string) asking {
 	return func(ctx context.Context, q mdns.Question) (*mdns.Msg, error) {
 		reply, err := c.ask(ctx, server, q)
 		if err != nil {
-			return nil, fmt.Errorf("asking name server %s for %s %s: %w", server, q.Name, mdns.TypeToString[q.Qtype], err)
+			return nil, fmt.Errorf("querying DNS server %s for %s %s: %w", server, q.Name, mdns.TypeToString[q.Qtype], err)
 		}
 		return reply, nil
 	}
@@ -149,7 +149,7 @@ func text(rr mdns.RR) string { return strings.TrimPrefix(rr.String(), rr.Header(
 // ask sends one question until it is answered or ctx ends.
 func (c Client) ask(ctx context.Context, server string, q mdns.Question) (*mdns.Msg, error) {
 	if _, _, err := net.SplitHostPort(server); err != nil {
-		return nil, fmt.Errorf("host:port is wanted: %w", err)
+		return nil, fmt.Errorf("expected host:port: %w", err)
 	}
 	for {
 		reply, err := c.exchange(ctx, "udp", server, q)

@@ -29,16 +29,16 @@ func SpeaksForOver(ctx context.Context, stream net.Conn, zone string) error {
 	case err != nil:
 		return err
 	case reply.Rcode != mdns.RcodeSuccess:
-		return fmt.Errorf("%s SOA is answered with %s", zone, rcode(reply))
+		return fmt.Errorf("the SOA query for %s returned %s", zone, rcode(reply))
 	case !reply.Authoritative:
-		return fmt.Errorf("%s SOA is not answered with authority", zone)
+		return fmt.Errorf("the response to the SOA query for %s is not authoritative", zone)
 	}
 	for _, rr := range reply.Answer {
 		if soa, ok := rr.(*mdns.SOA); ok && strings.EqualFold(soa.Hdr.Name, q.Name) {
 			return nil
 		}
 	}
-	return fmt.Errorf("the answer for %s SOA holds none", zone)
+	return fmt.Errorf("the response to the SOA query for %s contains no SOA record", zone)
 }
 
 // limited gives a context without a deadline the default one.
@@ -55,7 +55,7 @@ func over(stream net.Conn) asking {
 		deadline, _ := ctx.Deadline() // there is one, see limited
 		reply, err := converse(ctx, mdns.Client{Net: "tcp", Timeout: time.Until(deadline)}, &mdns.Conn{Conn: stream}, q, false)
 		if err != nil {
-			return nil, fmt.Errorf("asking for %s %s: %w", q.Name, mdns.TypeToString[q.Qtype], err)
+			return nil, fmt.Errorf("querying %s %s: %w", q.Name, mdns.TypeToString[q.Qtype], err)
 		}
 		return reply, nil
 	}
@@ -72,7 +72,7 @@ func converse(ctx context.Context, client mdns.Client, conn *mdns.Conn, q mdns.Q
 		return nil, fmt.Errorf("%s: %w", client.Net, err)
 	}
 	if !reply.Response || len(reply.Question) != 1 || !same(reply.Question[0], q) {
-		return nil, fmt.Errorf("%s: the answer is to another question: %v", client.Net, reply.Question)
+		return nil, fmt.Errorf("%s: the response is for a different query: %v", client.Net, reply.Question)
 	}
 	return reply, nil
 }

@@ -34,7 +34,7 @@ func (p *Publisher) Apply(ctx context.Context, zone string, sets []dns.ChangeSet
 		return nil, nil
 	}
 	if ctx.Err() != nil {
-		return nil, fmt.Errorf("changing zone %s: %w", zone, context.Cause(ctx))
+		return nil, fmt.Errorf("updating DNS zone %s: %w", zone, context.Cause(ctx))
 	}
 	w := &writer{
 		session: p.session(zone, p.cfg.Key), results: make([]dns.Result, len(sets)), items: make([]*item, len(sets)),
@@ -42,7 +42,7 @@ func (p *Publisher) Apply(ctx context.Context, zone string, sets []dns.ChangeSet
 	}
 	defer w.close()
 	if _, err := w.connect(ctx); err != nil {
-		return nil, fmt.Errorf("nothing was changed in zone %s: %w", zone, err)
+		return nil, fmt.Errorf("no changes were made to DNS zone %s: %w", zone, err)
 	}
 	return w.outcome(w.write(ctx, sets))
 }
@@ -109,8 +109,8 @@ func (w *writer) encode(i int, set dns.ChangeSet, empty int) {
 	case len(it.changes) == 0:
 		w.settle(i, nil)
 	case it.size+empty > limit:
-		w.settle(i, fmt.Errorf("the change set of %s takes %d bytes, and no message can have more than %d: let fewer replicas share "+
-			"this name", set.Name, it.size+empty, limit))
+		w.settle(i, fmt.Errorf("the update for %s needs %d bytes, but a DNS message is limited to %d: reduce the number of replicas "+
+			"that share this name", set.Name, it.size+empty, limit))
 	default:
 		w.items[i] = it
 	}

@@ -33,7 +33,7 @@ type connection struct {
 // each, but of the time in which not one of them is answered.
 func newConnection(conn net.Conn, timeout time.Duration) *connection {
 	c := &connection{conn: conn, timeout: timeout, waiting: map[uint16]chan []byte{}, ended: make(chan struct{})}
-	c.silence = time.AfterFunc(timeout, func() { c.end(fmt.Errorf("no reply within %v", timeout)) })
+	c.silence = time.AfterFunc(timeout, func() { c.end(fmt.Errorf("no response within %v", timeout)) })
 	c.silence.Stop()
 	go c.read()
 	return c
@@ -59,14 +59,14 @@ const headerLen = 12
 
 func (c *connection) hand(wire []byte) error {
 	if len(wire) < headerLen {
-		return errors.New("the reply is malformed: it ends too early")
+		return errors.New("malformed response: the message is too short")
 	}
 	id := binary.BigEndian.Uint16(wire)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	answer, ok := c.waiting[id]
 	if !ok {
-		return errors.New("a reply came to a question that was not asked")
+		return errors.New("received a response that matches no pending query")
 	}
 	delete(c.waiting, id)
 	if c.silence.Stop(); len(c.waiting) > 0 {
@@ -149,7 +149,7 @@ func readMessage(r io.Reader) ([]byte, error) {
 	}
 	wire := make([]byte, binary.BigEndian.Uint16(length[:]))
 	if _, err := io.ReadFull(r, wire); err != nil {
-		return nil, fmt.Errorf("the connection ended amid a message: %w", err)
+		return nil, fmt.Errorf("the connection closed in the middle of a message: %w", err)
 	}
 	return wire, nil
 }

@@ -136,7 +136,7 @@ func halves(items []*item) [][]*item {
 // rest pauses, and then leaves out what an attempt without reply has made true all the same.
 func (d *delivery) rest(ctx context.Context) error {
 	items := slices.Concat(d.waiting...)
-	d.p.cfg.Log.WarnContext(ctx, "an update is sent again", "server", d.p.cfg.Server, "zone", d.zone,
+	d.p.cfg.Log.WarnContext(ctx, "retrying DNS update", "server", d.p.cfg.Server, "zone", d.zone,
 		"names", len(items), "attempt", d.attempt, "rcode", rcodeName(d.why.rcode), "err", d.why.err)
 	if err := d.p.pause(ctx, d.attempt); err != nil {
 		return err

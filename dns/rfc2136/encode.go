@@ -30,7 +30,7 @@ func encode(zone string, at int, set dns.ChangeSet) (*item, error) {
 	for _, c := range set.Changes {
 		c.Name = dns.Canonical(c.Name)
 		if !set.Belongs(c.Name) {
-			return nil, fmt.Errorf("the change set of %s holds a change of %s", set.Name, c.Name)
+			return nil, fmt.Errorf("the change set for %s contains a change to another name, %s", set.Name, c.Name)
 		}
 		if err := dns.CheckNameIn(c.Name, zone); err != nil {
 			return nil, err
@@ -49,7 +49,7 @@ func encode(zone string, at int, set dns.ChangeSet) (*item, error) {
 // add turns one change into prerequisites (RFC 2136 §2.4), deletes and adds (§2.5).
 func (it *item) add(c dns.Change) error {
 	if c.TTL < 0 || c.TTL > math.MaxInt32 {
-		return fmt.Errorf("%s %s: a TTL of %d s is outside of what RFC 2181 §8 allows", c.Name, c.Type, c.TTL)
+		return fmt.Errorf("%s %s: TTL %ds is out of range (RFC 2181 §8)", c.Name, c.Type, c.TTL)
 	}
 	if c.Action == dns.Delete {
 		c.After = nil
@@ -66,14 +66,15 @@ func (it *item) add(c dns.Change) error {
 	code, ok := typeCode(c.Type)
 	switch {
 	case !ok:
-		return fmt.Errorf("%s %s: the type is not known", c.Name, c.Type)
+		return fmt.Errorf("%s %s: unknown record type", c.Name, c.Type)
 	case c.Action == dns.Create && len(before) == 0 && len(after) > 0:
 		it.mustBeAbsent(c.Name, code)
 	case c.Action == dns.Update && len(before) > 0 && len(after) > 0, c.Action == dns.Delete && len(before) > 0:
 		it.prerequisites = append(it.prerequisites, held...)
 		it.deletes = append(it.deletes, &mdns.ANY{Hdr: mdns.RR_Header{Name: c.Name, Rrtype: code, Class: mdns.ClassANY}})
 	default:
-		return fmt.Errorf("%s %s %s: cannot go from %d values to %d", c.Action, c.Name, c.Type, len(before), len(after))
+		return fmt.Errorf("%s %s %s: this action cannot change a record set from %d to %d values", c.Action, c.Name, c.Type,
+			len(before), len(after))
 	}
 	it.adds = append(it.adds, added...)
 	it.changes = append(it.changes, c)

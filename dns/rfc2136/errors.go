@@ -21,57 +21,57 @@ type RcodeError struct {
 
 // Error tells what was attempted, the rcode, and what mends it.
 func (e *RcodeError) Error() string {
-	return fmt.Sprintf("server %s answers the %s of zone %s (signed with %s) with %s: %s", e.Server, e.Verb, e.Zone, e.Key,
+	return fmt.Sprintf("DNS server %s rejected the %s of zone %s (signed with %s) with %s: %s", e.Server, e.Verb, e.Zone, e.Key,
 		rcodeName(e.Rcode), e.mend())
 }
 
 func (e *RcodeError) mend() string {
 	if e.Unsigned && (e.Rcode == mdns.RcodeNotAuth || e.Rcode == mdns.RcodeRefused) {
-		return fmt.Sprintf("it does not take the signature, and does not say why (PowerDNS never does): name, algorithm and secret of "+
-			"the key must be as on the server, and the clocks within %d seconds", fudge)
+		return fmt.Sprintf("the TSIG signature was not accepted, and no reason was given (PowerDNS never gives one): check that the "+
+			"key's name, algorithm and secret match the server's, and that the clocks are within %d seconds", fudge)
 	}
 	if e.Verb == "transfer" && refusesTransfer(e.Rcode) {
-		return "allow it (BIND: allow-transfer; Knot DNS: acl with action transfer; PowerDNS: TSIG-ALLOW-AXFR), and check that the " +
-			"server has that zone"
+		return "allow zone transfers (BIND: allow-transfer; Knot DNS: acl with action transfer; PowerDNS: TSIG-ALLOW-AXFR), and check " +
+			"that the server hosts the zone"
 	}
 	if e.Verb != "update" {
 		return e.mendQuery()
 	}
 	switch e.Rcode {
 	case mdns.RcodeRefused:
-		return "the server does not allow it to this key or from this address (BIND: update-policy or allow-update; Knot DNS: acl; " +
-			"PowerDNS: TSIG-ALLOW-DNSUPDATE, ALLOW-DNSUPDATE-FROM), or does not serve the zone"
+		return "the server does not allow updates with this key or from this address (BIND: update-policy or allow-update; Knot DNS: " +
+			"acl; PowerDNS: TSIG-ALLOW-DNSUPDATE, ALLOW-DNSUPDATE-FROM), or does not host the zone"
 	case mdns.RcodeNotAuth:
-		return "it is not the primary of that zone, or does not take this key for it: check zone, server and the key's rights"
+		return "the server is not the zone's primary, or does not accept this key for the zone: check the zone, the server and the " +
+			"key's permissions"
 	case mdns.RcodeNotZone:
-		return "a name is outside of the zone: check dns.zone and the publisher's zone"
+		return "a record name is outside the zone: check dns.zone and the publisher's zone"
 	case mdns.RcodeNotImplemented:
-		return "it takes no DNS UPDATE: turn that on (PowerDNS: dnsupdate=yes), or name the primary"
+		return "the server does not support DNS UPDATE: enable it (PowerDNS: dnsupdate=yes), or use the primary server"
 	case mdns.RcodeFormatError:
-		return "it does not understand the message, or something in between changes it: is this a name server that takes DNS UPDATE with " +
-			"TSIG?"
+		return "the server could not parse the message, or a middlebox modified it: check that the server supports DNS UPDATE with TSIG"
 	case mdns.RcodeServerFailure:
-		return "check its log: the zone may be frozen, not loaded or not writable, or a set larger than it allows (BIND: " +
-			"max-records-per-type, 100 unless set)"
+		return "check the server's log: the zone may be frozen, not loaded or not writable, or a record set may exceed the server's " +
+			"limit (BIND: max-records-per-type, default 100)"
 	case mdns.RcodeYXDomain, mdns.RcodeYXRrset, mdns.RcodeNXRrset:
-		return "the zone no longer holds what the change was planned on: run the same command again"
+		return "the zone changed after the plan was made: re-run the command"
 	}
-	return "check its log"
+	return "check the server's log"
 }
 
 func (e *RcodeError) mendQuery() string {
 	switch e.Rcode {
 	case mdns.RcodeRefused:
-		return "the server does not have that zone, so check the publisher's zone; or it answers no queries of this key or address " +
-			"(BIND: allow-query)"
+		return "the server does not host the zone (check the publisher's zone), or does not allow queries with this key or from this " +
+			"address (BIND: allow-query)"
 	case mdns.RcodeNotAuth:
-		return "it is not the primary of that zone, or does not take this key for it: check zone, server and the key"
+		return "the server is not the zone's primary, or does not accept this key for the zone: check the zone, the server and the key"
 	case mdns.RcodeNotImplemented, mdns.RcodeFormatError:
-		return "it does not understand the question: is this a name server, and the zone's primary?"
+		return "the server could not parse the query: check that this is the zone's primary DNS server"
 	case mdns.RcodeServerFailure:
-		return "check its log: the zone may not be loaded"
+		return "check the server's log: the zone may not be loaded"
 	}
-	return "check its log"
+	return "check the server's log"
 }
 
 func rcodeName(code int) string {
@@ -94,24 +94,24 @@ type TSIGError struct {
 
 // Error tells what does not fit, and what mends it.
 func (e *TSIGError) Error() string {
-	return fmt.Sprintf("server %s and key %s: %s", e.Server, e.Key, e.mend())
+	return fmt.Sprintf("TSIG authentication to DNS server %s with key %s failed: %s", e.Server, e.Key, e.mend())
 }
 
 func (e *TSIGError) mend() string {
 	switch e.Code {
 	case mdns.RcodeBadSig:
-		return "BADSIG: the server has another secret for this key: copy the secret from the server again"
+		return "BADSIG: the server has a different secret for this key: copy the secret from the server again"
 	case mdns.RcodeBadKey:
 		if e.Known {
-			return "BADKEY: the server knows this key, but does not allow it this (Knot DNS: action, update-owner-name and update-type " +
-				"of the zone's acl)"
+			return "BADKEY: the server knows this key, but does not authorise it for this operation (Knot DNS: action, " +
+				"update-owner-name and update-type in the zone's acl)"
 		}
-		return "BADKEY: the server does not know this key's name with this algorithm, or does not allow it here: name and algorithm must " +
-			"be as on the server"
+		return "BADKEY: the server has no key with this name and algorithm, or does not authorise it for this zone: check that both " +
+			"match the server's configuration"
 	case mdns.RcodeBadTime:
-		return "BADTIME: " + e.skew() + ": set the clock right (NTP)"
+		return "BADTIME: " + e.skew() + ": synchronise the clocks (NTP)"
 	case mdns.RcodeBadTrunc:
-		return "BADTRUNC: signatures are truncated more than the other side takes: let the server use whole ones"
+		return "BADTRUNC: a signature is truncated more than the receiver allows: configure the server to use full-length signatures"
 	}
 	return fmt.Sprintf("TSIG error %d: check the server's log", e.Code)
 }
@@ -120,11 +120,11 @@ func (e *TSIGError) skew() string {
 	seconds := int64(e.Skew / time.Second)
 	switch {
 	case seconds > 0:
-		return fmt.Sprintf("the server's clock is %d seconds ahead of this machine's; %d are allowed", seconds, fudge)
+		return fmt.Sprintf("the server's clock is %d seconds ahead of the local clock (maximum skew: %d seconds)", seconds, fudge)
 	case seconds < 0:
-		return fmt.Sprintf("this machine's clock is %d seconds ahead of the server's; %d are allowed", -seconds, fudge)
+		return fmt.Sprintf("the local clock is %d seconds ahead of the server's clock (maximum skew: %d seconds)", -seconds, fudge)
 	}
-	return fmt.Sprintf("the clocks of this machine and the server differ by more than %d seconds", fudge)
+	return fmt.Sprintf("the local clock and the server's clock differ by more than %d seconds", fudge)
 }
 
 // OutcomeError says that it is not known whether a change was made: no reply came. Read the zone again.
@@ -132,7 +132,7 @@ type OutcomeError struct{ Err error }
 
 // Error says so.
 func (e *OutcomeError) Error() string {
-	return fmt.Sprintf("it is not known whether the change was made: %v; read the zone again", e.Err)
+	return fmt.Sprintf("the DNS update may or may not have been applied: %v; read the zone again to check", e.Err)
 }
 
 // Unwrap is why no reply came.
@@ -146,7 +146,6 @@ type NotHeldError struct {
 
 // Error names the set, and what the server holds instead.
 func (e *NotHeldError) Error() string {
-	return fmt.Sprintf("%s %s: the server said NOERROR, but holds %s instead of %s: is there something else at that name, such as a "+
-		"CNAME, or did someone else write at the same time?",
-		e.Name, e.Type, listed(e.Found), listed(e.Want))
+	return fmt.Sprintf("%s %s: the server accepted the update (NOERROR), but returns %s instead of %s: check for a conflicting record "+
+		"such as a CNAME, or for a concurrent update by another client", e.Name, e.Type, listed(e.Found), listed(e.Want))
 }

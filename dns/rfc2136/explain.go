@@ -61,7 +61,7 @@ func (w *writer) conflict(ctx context.Context, it *item, rcode int) error {
 	}
 	found := it.conflict(held)
 	if found == nil {
-		found = &dns.ConflictError{Change: it.changes[0], Found: []string{"something that queries do not show"}}
+		found = &dns.ConflictError{Change: it.changes[0], Found: []string{"records that are not visible to queries"}}
 	}
 	w.settle(it.at, fmt.Errorf("%s: %w", rcodeName(rcode), found))
 	return nil

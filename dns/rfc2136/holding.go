@@ -31,7 +31,7 @@ type holding struct {
 // add takes up an answer. One without authority is a referral (RFC 1034 §4.3.2), or proves nothing.
 func (h holding) add(name string, reply *mdns.Msg) {
 	if !reply.Authoritative {
-		h.away[dns.Canonical(name)] = "no authority"
+		h.away[dns.Canonical(name)] = "a non-authoritative response"
 		for _, rr := range reply.Ns {
 			if rr.Header().Rrtype == mdns.TypeNS {
 				h.away[dns.Canonical(name)] = fmt.Sprintf("a delegation of %s to %s", rr.Header().Name, valueOf(rr))
@@ -74,8 +74,8 @@ func (h holding) missing(c dns.Change) error {
 		return nil
 	}
 	if ttl := h.sets[setKey{c.Name, c.Type}].TTL; ttl != c.TTL {
-		return fmt.Errorf("%s %s: the server said NOERROR, but holds it with a TTL of %d s instead of %d s: does it limit TTLs?", c.Name,
-			c.Type, ttl, c.TTL)
+		return fmt.Errorf("%s %s: the server accepted the update (NOERROR), but stored TTL %ds instead of %ds: check whether the server "+
+			"limits TTLs", c.Name, c.Type, ttl, c.TTL)
 	}
 	return nil
 }

@@ -38,10 +38,10 @@ type Key struct {
 // neither the secret nor, as parts may have been confused, any other part that is not what it should be.
 func NewKey(name, algorithm, secret string) (Key, error) {
 	if name == "" {
-		return Key{}, errors.New("the key has no name: servers tell keys apart by it")
+		return Key{}, errors.New("the TSIG key has no name; the DNS server needs the name to identify the key")
 	}
 	if _, ok := mdns.IsDomainName(name); !ok || strings.ContainsAny(name, "\" \t\r\n") {
-		return Key{}, errors.New("the name of the key is not a domain name (RFC 8945 §4.2)")
+		return Key{}, errors.New("the TSIG key name is not a valid domain name (RFC 8945 §4.2)")
 	}
 	if algorithm == "" {
 		algorithm = DefaultAlgorithm
@@ -53,10 +53,10 @@ func NewKey(name, algorithm, secret string) (Key, error) {
 	}
 	raw, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(secret), ""))
 	if err != nil || len(raw) == 0 {
-		return Key{}, errors.New("the secret of the key is not valid base64; make one with tsig-keygen or keymgr -t")
+		return Key{}, errors.New("the TSIG key secret is not valid base64; generate a key with tsig-keygen or keymgr -t")
 	}
 	if strings.ContainsAny(name, "+/=") { // base64 is a domain name, too: a secret in its place must not be shown as one
-		return Key{}, errors.New("the name of the key is not a domain name (RFC 8945 §4.2); it looks like the secret")
+		return Key{}, errors.New("the TSIG key name is not a valid domain name (RFC 8945 §4.2); it looks like the secret")
 	}
 	return Key{
 		Name: dns.Canonical(name), Algorithm: algorithm, octets: len(raw),
@@ -78,10 +78,9 @@ func hashOf(algorithm string) (func() hash.Hash, error) {
 	case "hmac-sha1":
 		return sha1.New, nil
 	case "hmac-md5", "hmac-md5.sig-alg.reg.int":
-		return nil, errors.New("hmac-md5 is refused, as it must not be used any more (RFC 8945 §6): make a " +
-			"key of hmac-sha256 on the server")
+		return nil, errors.New("hmac-md5 must no longer be used for TSIG (RFC 8945 §6): create an hmac-sha256 key on the DNS server")
 	default:
-		return nil, errors.New("the algorithm of the key is not known: use hmac-sha256, hmac-sha224, hmac-sha384 or hmac-sha512")
+		return nil, errors.New("unknown TSIG algorithm: use hmac-sha256, hmac-sha224, hmac-sha384 or hmac-sha512")
 	}
 }
 
@@ -101,12 +100,12 @@ func (k Key) NewMAC() hash.Hash {
 func (k Key) Warnings() []string {
 	var warnings []string
 	if k.Algorithm == "hmac-sha1" {
-		warnings = append(warnings, fmt.Sprintf("key %s uses hmac-sha1, which is not recommended any more (RFC 8945 §6): make a key of "+
-			"hmac-sha256", k.Name))
+		warnings = append(warnings, fmt.Sprintf("TSIG key %s uses hmac-sha1, which is no longer recommended (RFC 8945 §6): create an "+
+			"hmac-sha256 key", k.Name))
 	}
 	if !k.IsZero() && k.octets < minSecret {
-		warnings = append(warnings, fmt.Sprintf("the secret of key %s has only %d bytes: make one of %d or more with tsig-keygen or "+
-			"keymgr -t", k.Name, k.octets, 2*minSecret))
+		warnings = append(warnings, fmt.Sprintf("the secret of TSIG key %s has only %d bytes: generate at least %d bytes with "+
+			"tsig-keygen or keymgr -t", k.Name, k.octets, 2*minSecret))
 	}
 	return warnings
 }

@@ -79,7 +79,7 @@ func (p *bindParser) end(line int) error {
 func (p *bindParser) key(r *keyReader, line int) error {
 	name := p.next().text
 	if !p.next().is("{") {
-		return p.fail(line, `a key is written key "name" { algorithm …; secret "…"; };`)
+		return p.fail(line, "invalid key statement: expected key \"name\" { algorithm …; secret \"…\"; };")
 	}
 	values := map[string]string{}
 	for {
@@ -88,7 +88,7 @@ func (p *bindParser) key(r *keyReader, line int) error {
 			break
 		}
 		if !option.is("algorithm") && !option.is("secret") {
-			return p.fail(line, "a key has an algorithm and a secret and nothing else, each ended by a semicolon")
+			return p.fail(line, "a key statement must contain only an algorithm and a secret, each followed by a semicolon")
 		}
 		values[option.text] = p.next().text
 		if err := p.end(option.line); err != nil {
@@ -114,7 +114,7 @@ func (p *bindParser) skip(t bindToken) error {
 			return nil
 		}
 		if p.done() {
-			return p.fail(line, "the statement that begins here has no end")
+			return p.fail(line, "unterminated statement")
 		}
 		t = p.next()
 	}
@@ -148,7 +148,7 @@ func firstBINDToken(text string) (int, *bindToken, error) {
 	case strings.HasPrefix(text, "/*"):
 		end := strings.Index(text[2:], "*/")
 		if end < 0 {
-			return 0, nil, errors.New("the comment that begins here has no end")
+			return 0, nil, errors.New("unterminated comment")
 		}
 		return end + 4, nil, nil
 	case strings.ContainsAny(text[:1], " \t\r\n"):
@@ -158,7 +158,7 @@ func firstBINDToken(text string) (int, *bindToken, error) {
 	case text[0] == '"':
 		end := strings.IndexAny(text[1:], "\"\n")
 		if end < 0 || text[1+end] == '\n' {
-			return 0, nil, errors.New("the quoted string that begins here has no end")
+			return 0, nil, errors.New("unterminated quoted string")
 		}
 		return end + 2, &bindToken{text: text[1 : 1+end], quoted: true}, nil
 	}

@@ -40,7 +40,7 @@ func ReadKeyFile(fsys fs.FS, file, name string) (Key, []string, error) {
 func ParseKeyValue(value, name, algorithm string) (Key, error) {
 	parts := strings.Split(strings.TrimSpace(value), ":")
 	if len(parts) > 3 {
-		return Key{}, fmt.Errorf("a key is written [algorithm:]name:secret; this value has %d parts", len(parts))
+		return Key{}, fmt.Errorf("expected a TSIG key in the form [algorithm:]name:secret, but the value has %d parts", len(parts))
 	}
 	secret := parts[len(parts)-1]
 	switch len(parts) {
@@ -51,7 +51,7 @@ func ParseKeyValue(value, name, algorithm string) (Key, error) {
 		if given := parts[len(parts)-2]; name == "" || sameName(name, given) {
 			name = given
 		} else {
-			return Key{}, fmt.Errorf("the value holds a key of another name than %s", name)
+			return Key{}, fmt.Errorf("the value contains a TSIG key whose name is not %s", name)
 		}
 	}
 	return NewKey(name, algorithm, secret)
@@ -70,11 +70,12 @@ func choose(keys []Key, file, name string) (Key, error) {
 	}
 	switch {
 	case len(keys) == 0:
-		return Key{}, fmt.Errorf("%s holds no key", file)
+		return Key{}, fmt.Errorf("%s contains no TSIG key", file)
 	case name == "":
-		return Key{}, fmt.Errorf("%s holds %d keys (%s): name the right one", file, len(keys), strings.Join(names, ", "))
+		return Key{}, fmt.Errorf("%s contains %d TSIG keys (%s): specify the name of the key to use", file, len(keys),
+			strings.Join(names, ", "))
 	}
-	return Key{}, fmt.Errorf("%s does not hold key %s; it holds %s", file, name, strings.Join(names, ", "))
+	return Key{}, fmt.Errorf("%s does not contain TSIG key %s; available: %s", file, name, strings.Join(names, ", "))
 }
 
 type keyReader struct {
@@ -100,7 +101,7 @@ func (r *keyReader) read(file string) error {
 		return fmt.Errorf("key file %s includes itself", file)
 	}
 	if len(r.seen) >= maxIncludes {
-		return fmt.Errorf("key file %s: more than %d files include each other", r.seen[0], maxIncludes)
+		return fmt.Errorf("key file %s: too many included files (limit: %d)", r.seen[0], maxIncludes)
 	}
 	r.seen = append(r.seen, file)
 	text, err := r.load(file)
@@ -127,7 +128,7 @@ func (r *keyReader) load(file string) (string, error) {
 		return "", fmt.Errorf("reading key file %s: %w", file, err)
 	}
 	if info.Mode().Perm()&0o004 != 0 {
-		r.warnings = append(r.warnings, fmt.Sprintf("key file %s can be read by everybody on this machine: run chmod o-r %s", file, file))
+		r.warnings = append(r.warnings, fmt.Sprintf("key file %s is world-readable: run chmod o-r %s", file, file))
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
 	if err != nil {
@@ -157,7 +158,7 @@ func (r *keyReader) add(file string, line int, name, algorithm, secret string) e
 	}
 	for _, k := range r.keys {
 		if k.Name == key.Name {
-			return fmt.Errorf("%s:%d: key %s is there twice", file, line, key.Name)
+			return fmt.Errorf("%s:%d: duplicate key %s", file, line, key.Name)
 		}
 	}
 	r.keys = append(r.keys, key)
@@ -166,7 +167,7 @@ func (r *keyReader) add(file string, line int, name, algorithm, secret string) e
 
 func (r *keyReader) parse(file, text string) error {
 	if strings.Contains(text, "\x00") {
-		return fmt.Errorf("%s:1: this is not plain text: save it as UTF-8", file)
+		return fmt.Errorf("%s:1: the file is not plain text: save it as UTF-8", file)
 	}
 	bare := regexp.MustCompile(`(?m)^\s*(#|;|//).*$`).ReplaceAllString(text, "")
 	switch {
@@ -212,6 +213,5 @@ func (r *keyReader) parseLine(file string, number int, line string) error {
 	case 3:
 		return r.add(file, number, parts[1], parts[0], parts[2])
 	}
-	return fmt.Errorf("%s:%d: this is not a key; a key is written [algorithm:]name:secret, or as BIND or Knot DNS write theirs",
-		file, number)
+	return fmt.Errorf("%s:%d: invalid TSIG key: expected [algorithm:]name:secret, or a key in BIND or Knot DNS format", file, number)
 }

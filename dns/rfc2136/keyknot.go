@@ -17,10 +17,10 @@ func (r *keyReader) parseKnot(file, text string) error {
 		if m := regexp.MustCompile(`line (\d+)`).FindStringSubmatch(err.Error()); m != nil {
 			line = m[1]
 		}
-		return fmt.Errorf("%s:%s: this is neither YAML, as Knot DNS has it, nor any other key file", file, line)
+		return fmt.Errorf("%s:%s: the file is neither valid Knot DNS YAML nor in another supported key file format", file, line)
 	}
 	if len(doc.Content) != 1 || doc.Content[0].Kind != yaml.MappingNode {
-		return fmt.Errorf("%s:1: want sections, such as key:, as Knot DNS has them", file)
+		return fmt.Errorf("%s:1: expected Knot DNS configuration sections, such as key:", file)
 	}
 	sections := doc.Content[0].Content
 	for i := 0; i+1 < len(sections); i += 2 {
@@ -47,7 +47,7 @@ func (r *keyReader) knotKeys(file string, body *yaml.Node) error {
 	}
 	for _, item := range items {
 		if item.Kind != yaml.MappingNode {
-			return fmt.Errorf("%s:%d: an item of section key must have id, algorithm and secret", file, item.Line)
+			return fmt.Errorf("%s:%d: each item in the key section must have id, algorithm and secret", file, item.Line)
 		}
 		values := map[string]string{}
 		for i := 0; i+1 < len(item.Content); i += 2 {

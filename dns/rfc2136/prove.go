@@ -42,7 +42,7 @@ func (w *writer) look(ctx context.Context, items []*item) bool {
 	right := err == nil
 	for _, it := range items {
 		if err != nil {
-			w.settle(it.at, fmt.Errorf("the server said NOERROR, but could not be asked afterwards: %w", err))
+			w.settle(it.at, fmt.Errorf("the server accepted the update (NOERROR), but the verification query failed: %w", err))
 			continue
 		}
 		missing := w.missing(ctx, it, held)

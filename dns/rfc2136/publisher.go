@@ -56,12 +56,12 @@ var _ dns.Provider = (*Publisher)(nil)
 func Open(cfg Config) (*Publisher, error) {
 	host, port, err := net.SplitHostPort(cfg.Server)
 	if err != nil || host == "" || port == "" {
-		return nil, fmt.Errorf("server %q: host:port is wanted, as 192.0.2.1:53 or [2001:db8::1]:53", cfg.Server)
+		return nil, fmt.Errorf("DNS server %q: expected host:port, such as 192.0.2.1:53 or [2001:db8::1]:53", cfg.Server)
 	}
 	if cfg.Zone != "" {
 		cfg.Zone = dns.Canonical(cfg.Zone)
 		if _, ok := mdns.IsDomainName(cfg.Zone); !ok {
-			return nil, fmt.Errorf("zone %q is not a domain name", cfg.Zone)
+			return nil, fmt.Errorf("DNS zone %q is not a valid domain name", cfg.Zone)
 		}
 	}
 	if cfg.Transfer.IsZero() {
@@ -103,7 +103,7 @@ func (p *Publisher) String() string {
 	if p.cfg.Zone == "" {
 		return "server " + p.cfg.Server
 	}
-	return "zone " + p.cfg.Zone + " of server " + p.cfg.Server
+	return "zone " + p.cfg.Zone + " on server " + p.cfg.Server
 }
 
 // zone is the zone that a call is about.
@@ -112,18 +112,19 @@ func (p *Publisher) zone(verb, zone string) (string, error) {
 		zone = p.cfg.Zone
 	}
 	if _, ok := mdns.IsDomainName(zone); !ok || zone == "" {
-		return "", fmt.Errorf("cannot %s zone %q of server %s: that is not a domain name", verb, zone, p.cfg.Server)
+		return "", fmt.Errorf("cannot %s zone %q on DNS server %s: not a valid domain name", verb, zone, p.cfg.Server)
 	}
 	zone = dns.Canonical(zone)
 	if p.cfg.Zone != "" && zone != p.cfg.Zone {
-		return "", fmt.Errorf("cannot %s zone %s: this publisher is for zone %s of server %s alone", verb, zone, p.cfg.Zone, p.cfg.Server)
+		return "", fmt.Errorf("cannot %s zone %s: this publisher is configured only for zone %s on DNS server %s", verb, zone,
+			p.cfg.Zone, p.cfg.Server)
 	}
 	return zone, nil
 }
 
 // dial opens a connection, in time.
 func (p *Publisher) dial(ctx context.Context) (net.Conn, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, p.cfg.Timeout, fmt.Errorf("no connection within %v", p.cfg.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, p.cfg.Timeout, fmt.Errorf("connection timed out after %v", p.cfg.Timeout))
 	defer cancel()
 	conn, err := p.cfg.Dial(ctx, "tcp", p.cfg.Server)
 	if err != nil {
@@ -142,7 +143,7 @@ type dialError struct {
 }
 
 func (e *dialError) Error() string {
-	return fmt.Sprintf("connecting to name server %s over TCP: %v", e.server, e.err)
+	return fmt.Sprintf("connecting to DNS server %s over TCP: %v", e.server, e.err)
 }
 
 func (e *dialError) Unwrap() error { return e.err }
@@ -163,7 +164,7 @@ func (p *Publisher) placed(err error) error {
 		sig.Server = p.cfg.Server
 		return err
 	}
-	return fmt.Errorf("server %s: %w", p.cfg.Server, err)
+	return fmt.Errorf("DNS server %s: %w", p.cfg.Server, err)
 }
 
 func listed(values []string) string {

@@ -23,7 +23,7 @@ func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.
 		return dns.Snapshot{}, err
 	}
 	if ctx.Err() != nil {
-		return dns.Snapshot{}, fmt.Errorf("reading zone %s: %w", zone, context.Cause(ctx))
+		return dns.Snapshot{}, fmt.Errorf("reading DNS zone %s: %w", zone, context.Cause(ctx))
 	}
 	var refused error
 	if !p.cfg.Blind {
@@ -85,7 +85,8 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 	if err != nil {
 		return dns.Snapshot{}, err
 	}
-	blind := "zone " + zone + " was read name by name, not whole: names that are no longer wanted are not seen, and stay there"
+	blind := "DNS zone " + zone + " was read with individual queries instead of a zone transfer, so obsolete records cannot be found or " +
+		"deleted"
 	for try := 1; ; try++ {
 		found, err := r.read(ctx, names)
 		if err != nil {
@@ -98,13 +99,13 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 		found.add(before) // whoever plans must know where the zone begins, to tell its own NS from a delegation
 		snapshot := dns.Snapshot{Serial: before.Serial, Sets: found.list(), Blind: blind}
 		if r.noAny {
-			snapshot.Blind += "; it does not answer ANY queries, so records of types that quorate does not write are not seen"
+			snapshot.Blind += "; the server does not support ANY queries, so record types that quorate does not manage are not detected"
 		}
 		switch {
 		case before.Serial == after.Serial:
 			return snapshot, nil
 		case try == rereadings:
-			snapshot.Blind += "; the zone changed meanwhile"
+			snapshot.Blind += "; the zone changed while it was being read"
 			return snapshot, nil
 		}
 		before = after
@@ -127,8 +128,8 @@ func (r *asker) soa(ctx context.Context) (*mdns.SOA, error) {
 			return soa, nil
 		}
 	}
-	return nil, fmt.Errorf("server %s does not speak for zone %s with authority: name the zone's primary, and the zone as it is there",
-		r.p.cfg.Server, r.zone)
+	return nil, fmt.Errorf("DNS server %s is not authoritative for zone %s: specify the primary server, and the zone name exactly as "+
+		"configured on it", r.p.cfg.Server, r.zone)
 }
 
 // read asks for all that may matter to the names.
@@ -168,7 +169,8 @@ func (r *asker) add(found sets, name string, reply *mdns.Msg) error {
 			}
 		}
 		if !cut {
-			return fmt.Errorf("server %s answers for %s without authority: name the zone's primary", r.p.cfg.Server, name)
+			return fmt.Errorf("DNS server %s returned a non-authoritative response for %s: specify the zone's primary server",
+				r.p.cfg.Server, name)
 		}
 		return nil
 	}

@@ -43,20 +43,20 @@ func recordsOf(name string, rtype dns.Type, ttl int, values []string) ([]mdns.RR
 func recordOf(name string, rtype dns.Type, ttl int, value string) (mdns.RR, error) {
 	code, ok := typeCode(rtype)
 	if !ok {
-		return nil, fmt.Errorf("%s %s: the type is not known", name, rtype)
+		return nil, fmt.Errorf("%s %s: unknown record type", name, rtype)
 	}
 	if rr := plainRecord(name, code, ttl, value); rr != nil {
 		return rr, nil
 	}
 	if strings.ContainsAny(value, "\r\n") {
-		return nil, fmt.Errorf("%s %s: value %q has more than one line", name, rtype, value)
+		return nil, fmt.Errorf("%s %s: value %q contains a line break", name, rtype, value)
 	}
 	rr, err := mdns.NewRR(fmt.Sprintf("%s %d IN %s %s", name, ttl, rtype, value))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%s %s: value %q is not valid for this type: %w", name, rtype, value, err)
+		return nil, fmt.Errorf("%s %s: value %q is not valid for this record type: %w", name, rtype, value, err)
 	case rr == nil || rr.Header().Rrtype != code:
-		return nil, fmt.Errorf("%s %s: value %q is not valid for this type", name, rtype, value)
+		return nil, fmt.Errorf("%s %s: value %q is not valid for this record type", name, rtype, value)
 	}
 	return rr, nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // errLost is that a request was sent and no reply came: whether it was carried out is not known.
-var errLost = errors.New("no reply came")
+var errLost = errors.New("no response received")
 
 // session is what one call asks a server: over one connection, opened anew where it breaks.
 type session struct {
@@ -31,7 +31,7 @@ func (s *session) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.conn != nil {
-		s.conn.end(errors.New("the call is over"))
+		s.conn.end(errors.New("the DNS session is closed"))
 	}
 }
 
@@ -76,7 +76,7 @@ func (s *session) send(ctx context.Context, msgs []*mdns.Msg) (*connection, []re
 		wire, chain, err := sign(m, s.key, s.p.cfg.Now)
 		if err != nil {
 			c.end(err)
-			return nil, nil, fmt.Errorf("packing a message: %w", err)
+			return nil, nil, fmt.Errorf("encoding a DNS message: %w", err)
 		}
 		requests[i].chain = chain
 		framed = frame(framed, wire)
@@ -92,14 +92,14 @@ func (s *session) send(ctx context.Context, msgs []*mdns.Msg) (*connection, []re
 func (s *session) receive(ctx context.Context, c *connection, r request) (*mdns.Msg, error) {
 	wire, err := c.wait(ctx, r.answer)
 	if err != nil {
-		return nil, fmt.Errorf("%w: server %s: %w", errLost, s.p.cfg.Server, err)
+		return nil, fmt.Errorf("%w: DNS server %s: %w", errLost, s.p.cfg.Server, err)
 	}
 	reply := new(mdns.Msg)
 	if err := reply.Unpack(wire); err != nil {
-		return nil, fmt.Errorf("server %s: the reply is malformed: %w", s.p.cfg.Server, err)
+		return nil, fmt.Errorf("DNS server %s: malformed response: %w", s.p.cfg.Server, err)
 	}
 	if !reply.Response || reply.Opcode != r.msg.Opcode {
-		return nil, fmt.Errorf("server %s: what came is no reply to this request", s.p.cfg.Server)
+		return nil, fmt.Errorf("DNS server %s: the received message is not a response to this request", s.p.cfg.Server)
 	}
 	if _, err = r.chain.verify(wire, reply); err != nil && (!errors.Is(err, errUnsigned) || !believedUnsigned(reply.Rcode)) {
 		return nil, s.p.placed(err)
@@ -174,7 +174,7 @@ func (s *session) askAgain(ctx context.Context, questions []mdns.Question) ([]*m
 		case attempt >= s.p.cfg.Attempts:
 			return nil, err
 		}
-		s.p.cfg.Log.WarnContext(ctx, "a name server did not answer queries and is asked again", "server", s.p.cfg.Server, "attempt",
+		s.p.cfg.Log.WarnContext(ctx, "DNS server did not respond to queries; retrying", "server", s.p.cfg.Server, "attempt",
 			attempt, "err", err)
 		if err := s.p.pause(ctx, attempt); err != nil {
 			return nil, err
@@ -238,10 +238,10 @@ func (s *session) checkAnswer(reply *mdns.Msg, q mdns.Question) error {
 		return s.rcodeError("query", reply.Rcode, s.isUnsigned(reply))
 	}
 	if len(reply.Question) != 1 || !sameName(reply.Question[0].Name, q.Name) || reply.Question[0].Qtype != q.Qtype {
-		return fmt.Errorf("server %s: the answer is to another question", s.p.cfg.Server)
+		return fmt.Errorf("DNS server %s: the response is for a different query", s.p.cfg.Server)
 	}
 	if reply.Truncated {
-		return fmt.Errorf("server %s: the answer for %s is truncated, over TCP", s.p.cfg.Server, q.Name)
+		return fmt.Errorf("DNS server %s: the TCP response for %s is truncated", s.p.cfg.Server, q.Name)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (p *Publisher) transferOver(stream io.ReadWriter, zone string) (*transferRe
 	query := new(mdns.Msg).SetAxfr(zone)
 	wire, chain, err := sign(query, p.cfg.Transfer, p.cfg.Now)
 	if err != nil {
-		return nil, fmt.Errorf("packing a message: %w", err)
+		return nil, fmt.Errorf("encoding a DNS message: %w", err)
 	}
 	if _, err := stream.Write(frame(nil, wire)); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (p *Publisher) transferError(zone string, err error) error {
 		rcode.Server, rcode.Key = p.cfg.Server, keyText(p.cfg.Transfer)
 		return err
 	}
-	return fmt.Errorf("transferring zone %s: %w", zone, p.placed(err))
+	return fmt.Errorf("transferring DNS zone %s: %w", zone, p.placed(err))
 }
 
 // pacedConn ends where nothing moves for a while.
@@ -90,7 +90,7 @@ func (r *transferReader) read(stream io.Reader) error {
 	for !r.done {
 		wire, err := readMessage(stream)
 		if err != nil {
-			return fmt.Errorf("the transfer broke off after %d messages: %w", r.messages, err)
+			return fmt.Errorf("the zone transfer was interrupted after %d messages: %w", r.messages, err)
 		}
 		if err := r.message(wire); err != nil {
 			return err
@@ -131,11 +131,11 @@ func (r *transferReader) message(wire []byte) error {
 func (r *transferReader) checkHeader(m *mdns.Msg) error {
 	switch {
 	case !m.Response || m.Opcode != mdns.OpcodeQuery || m.Id != r.id:
-		return fmt.Errorf("message %d is no reply to this transfer", r.messages+1)
+		return fmt.Errorf("message %d is not a response to this transfer request", r.messages+1)
 	case m.Truncated:
 		return fmt.Errorf("message %d of the transfer is truncated", r.messages+1)
 	case len(m.Question) > 0 && !sameName(m.Question[0].Name, r.zone):
-		return fmt.Errorf("message %d is of zone %s", r.messages+1, m.Question[0].Name)
+		return fmt.Errorf("message %d is for a different zone, %s", r.messages+1, m.Question[0].Name)
 	}
 	return nil
 }
@@ -145,22 +145,22 @@ func (r *transferReader) record(rr mdns.RR) error {
 	isSOA = isSOA && sameName(soa.Hdr.Name, r.zone)
 	switch {
 	case r.done:
-		return errors.New("the transfer goes on after its end")
+		return errors.New("the transfer contains records after the final SOA record")
 	case rr.Header().Class != mdns.ClassINET: // a zone is of one class, RFC 1034 §4.2
-		return fmt.Errorf("the transfer holds %s of class %s, not of IN", rr.Header().Name, mdns.Class(rr.Header().Class))
+		return fmt.Errorf("the transfer contains %s with class %s, expected IN", rr.Header().Name, mdns.Class(rr.Header().Class))
 	case r.first == nil && !isSOA:
-		return errors.New("the transfer does not begin with the zone's SOA")
+		return errors.New("the transfer does not begin with the zone's SOA record")
 	case r.first == nil:
 		r.first = soa
 	case isSOA:
 		if soa.Serial != r.first.Serial {
-			return fmt.Errorf("the zone changed while it was transferred: serial %d at its begin, %d at its end; read it again",
-				r.first.Serial, soa.Serial)
+			return fmt.Errorf("the zone changed during the transfer (serial %d at the start, %d at the end); try again", r.first.Serial,
+				soa.Serial)
 		}
 		r.done = true
 		return nil
 	case !within(r.zone, rr.Header().Name):
-		return fmt.Errorf("the transfer holds %s, which is outside the zone", rr.Header().Name)
+		return fmt.Errorf("the transfer contains %s, which is outside the zone", rr.Header().Name)
 	}
 	r.sets.add(rr)
 	return nil

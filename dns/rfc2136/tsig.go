@@ -21,9 +21,9 @@ const maxUnsigned = 99
 
 // errUnsigned and errBadMAC are why a reply is not believed.
 var (
-	errUnsigned = errors.New("the reply is not signed, so it may come from anybody")
-	errBadMAC   = errors.New("the reply's signature is wrong: either the server has another secret for this key, or somebody changes the " +
-		"traffic")
+	errUnsigned = errors.New("the response has no TSIG signature and cannot be authenticated")
+	errBadMAC   = errors.New("the response has an invalid TSIG signature: the server has a different secret for this key, or the " +
+		"traffic was tampered with")
 )
 
 // sign packs a request and signs it where there is a key. What replies to it is verified by the chain.
@@ -96,7 +96,7 @@ func (c *chain) verify(wire []byte, m *mdns.Msg) (bool, error) {
 // the signature's variables; what came unsigned since that MAC belongs behind it.
 func (c *chain) Verify(signed []byte, sig *mdns.TSIG) error {
 	if !sameName(sig.Hdr.Name, c.key.Name) || !sameName(sig.Algorithm, c.key.Algorithm) {
-		return fmt.Errorf("the reply is signed with key %s (%s), not with %s", sig.Hdr.Name, sig.Algorithm, c.key)
+		return fmt.Errorf("the response is signed with key %s (%s), expected %s", sig.Hdr.Name, sig.Algorithm, c.key)
 	}
 	before := 2 + len(c.mac)/2
 	want, err := c.Generate(slices.Concat(signed[:before], slices.Concat(c.unsigned...), signed[before:]), sig)

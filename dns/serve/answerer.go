@@ -90,7 +90,7 @@ func (a *answerer) send(dst []byte, query asked, reply *mdns.Msg, transport Tran
 		wire, err = query.signed.pack(reply)
 	}
 	if err != nil {
-		a.log.Debug("an answer could not be packed", "question", query.Question, "error", err)
+		a.log.Debug("failed to encode DNS response", "question", query.Question, "error", err)
 		reply = new(mdns.Msg).SetRcode(query.Msg, mdns.RcodeServerFailure)
 		if wire, err = reply.Pack(); err != nil {
 			return a.unreadable(dst, []byte{byte(query.Id >> 8), byte(query.Id), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0})

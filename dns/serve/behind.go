@@ -33,7 +33,7 @@ func (s *Server) Behind(ctx context.Context) []string {
 	for i, err := range errs {
 		if err != nil {
 			cluster := s.watchers[i].source.Cluster
-			s.log.Debug("what is known of a cluster may be old", "cluster", cluster, "error", err)
+			s.log.Debug("DNS records of cluster may be stale", "cluster", cluster, "error", err)
 			out = append(out, cluster)
 		}
 	}
@@ -55,7 +55,7 @@ func (w *watcher) catchUp(ctx context.Context) error {
 			return nil
 		}
 		if sleep(ctx, pause); ctx.Err() != nil {
-			return fmt.Errorf("it answers, and its watch does not tell the same: %w", context.Cause(ctx))
+			return fmt.Errorf("the API server is reachable, but the EndpointSlice watch has not caught up: %w", context.Cause(ctx))
 		}
 	}
 }

@@ -48,7 +48,7 @@ func ListenHealth(ctx context.Context, address string) (net.Listener, error) {
 	var config net.ListenConfig
 	listener, err := config.Listen(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("name server: cannot answer probes on %s: %w", address, err)
+		return nil, fmt.Errorf("DNS server: cannot listen for health probes on %s: %w", address, err)
 	}
 	return listener, nil
 }
@@ -61,7 +61,7 @@ func ServeHealth(ctx context.Context, listener net.Listener, ready func() error,
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.Serve(netutil.LimitListener(&fairListener{Listener: listener, clients: clients{}}, healthConnections)); !errors.Is(err,
 		http.ErrServerClosed) {
-		return fmt.Errorf("name server: probes on %s are not answered any more: %w", listener.Addr(), err)
+		return fmt.Errorf("DNS server: the health endpoint on %s stopped: %w", listener.Addr(), err)
 	}
 	return nil
 }

@@ -89,17 +89,17 @@ func newKeyring(keys []Key) (keyring, error) {
 		algorithm := dns.Canonical(cmp.Or(k.Algorithm, mdns.HmacSHA256))
 		digest, from := digests(algorithm), provider(k.NewMAC)
 		if digest == nil {
-			return nil, fmt.Errorf("name server: key %s: algorithm %q is not taken, use hmac-sha256, -sha224, -sha384 or -sha512", k,
+			return nil, fmt.Errorf("DNS server: TSIG key %s: unsupported algorithm %q; use hmac-sha256, -sha224, -sha384 or -sha512", k,
 				k.Algorithm)
 		}
 		if from == nil && len(k.Secret) > 0 {
 			from = func() hash.Hash { return hmac.New(digest, k.Secret) }
 		}
 		if from == nil || k.String() == "." {
-			return nil, fmt.Errorf("name server: key %s has no name or no secret", k)
+			return nil, fmt.Errorf("DNS server: TSIG key %s has no name or no secret", k)
 		}
 		if _, twice := ring[k.String()]; twice {
-			return nil, fmt.Errorf("name server: key %s is given twice", k)
+			return nil, fmt.Errorf("DNS server: duplicate TSIG key %s", k)
 		}
 		ring[k.String()] = keyEntry{k.String(), algorithm, from}
 	}

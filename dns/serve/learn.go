@@ -38,7 +38,8 @@ func (s *Server) isOurs(known knownState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if name, zone := s.topology.Metadata.Name, dns.Canonical(s.topology.Spec.DNS.Zone); known.Deployment != name || known.Zone != zone {
-		return foreignState{fmt.Errorf("it is of deployment %s and zone %s, not of %s and %s", known.Deployment, known.Zone, name, zone)}
+		return foreignState{fmt.Errorf("the saved state belongs to deployment %s and DNS zone %s, expected %s and %s", known.Deployment,
+			known.Zone, name, zone)}
 	}
 	return nil
 }
@@ -50,7 +51,7 @@ func (s *Server) learn(known knownState) error {
 	var problems *multierror.Error
 	for _, c := range known.Clusters {
 		if err := s.learnCluster(c, known.Kept); err != nil {
-			problems = multierror.Append(problems, fmt.Errorf("cluster %s is left out: %w", c.Name, err))
+			problems = multierror.Append(problems, fmt.Errorf("ignoring the saved records of cluster %s: %w", c.Name, err))
 		}
 	}
 	s.learnSeeds(known.Seeds)
@@ -65,7 +66,7 @@ func (s *Server) learn(known knownState) error {
 func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	i := slices.IndexFunc(s.watchers, func(w *watcher) bool { return w.source.Cluster == c.Name })
 	if _, declared := s.topology.ClusterByName(c.Name); i < 0 || !declared {
-		return errors.New("the topology does not have it, or it is not watched")
+		return errors.New("the cluster is not in the topology, or is not watched")
 	}
 	w := s.watchers[i]
 	if !w.learns(c.Known) {
@@ -73,8 +74,8 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	}
 	if region := s.topology.RegionOf(c.Name); region != c.Region || w.source.Namespace != c.Namespace ||
 		!maps.Equal(w.source.Services, c.Services) {
-		return fmt.Errorf("it was known as namespace %s of region %s with services %v, and is namespace %s of region %s with services %v",
-			c.Namespace, c.Region, c.Services, w.source.Namespace, region, w.source.Services)
+		return fmt.Errorf("they were saved for namespace %s, region %s and Services %v, but the cluster now has namespace %s, region %s "+
+			"and Services %v", c.Namespace, c.Region, c.Services, w.source.Namespace, region, w.source.Services)
 	}
 	if err := s.checkAge(kept, c.Known); err != nil {
 		return err
@@ -84,7 +85,7 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 		return err
 	}
 	w.learn(pods, c.Known)
-	s.log.Info("names of a cluster are those last known, until it is read", "cluster", c.Name, "known", c.Known, "pods", countPods(pods))
+	s.log.Info("serving last known DNS records until the cluster is synced", "cluster", c.Name, "known", c.Known, "pods", countPods(pods))
 	return nil
 }
 
@@ -92,7 +93,7 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 func (c knownCluster) endpoints() (pods []dns.Endpoint, err error) {
 	for _, p := range c.Pods {
 		if _, ok := c.Services[p.Pool]; !ok || p.Ordinal < 0 || slices.ContainsFunc(p.IPs, isNoAddress) {
-			return nil, fmt.Errorf("%s-%d at %s is no pod of it", p.Pool, p.Ordinal, strings.Join(p.IPs, ", "))
+			return nil, fmt.Errorf("%s-%d with address %s is not a valid pod of this cluster", p.Pool, p.Ordinal, strings.Join(p.IPs, ", "))
 		}
 		pods = append(pods, dns.Endpoint{
 			Replica: regions.ReplicaID{Cluster: c.Name, Pool: p.Pool, Ordinal: p.Ordinal},
@@ -112,12 +113,11 @@ const clockStep = 24 * time.Hour
 func (s *Server) checkAge(kept, known time.Time) error {
 	now := s.now()
 	if age := now.Sub(kept); age > expire*time.Second {
-		return fmt.Errorf("it was kept %s ago, and no server has checked it since: at most %s are allowed", age.Round(time.Hour),
+		return fmt.Errorf("they were saved %s ago and have not been refreshed since (maximum age: %s)", age.Round(time.Hour),
 			expire*time.Second)
 	}
 	if last := latest(kept, known); last.Sub(now) > clockStep {
-		return fmt.Errorf("it is dated %s, which is in the future, so its age is not known; check the clock of this machine",
-			last.Format(time.RFC3339))
+		return fmt.Errorf("their timestamp %s is in the future, so their age is unknown; check the system clock", last.Format(time.RFC3339))
 	}
 	return nil
 }

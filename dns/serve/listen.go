@@ -35,7 +35,7 @@ func (s *Server) Listen(ctx context.Context, address string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running {
-		return "", fmt.Errorf("name server: cannot listen on %s: the server runs already", address)
+		return "", fmt.Errorf("DNS server: cannot listen on %s: the server is already running", address)
 	}
 	packets, stream, err := bind(ctx, address)
 	if err != nil {
@@ -59,8 +59,7 @@ func (s *Server) answerer() answerer {
 func bind(ctx context.Context, address string) ([]*net.UDPConn, net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, nil, fmt.Errorf("name server: %q is not an address to listen on; write host:port, such as 127.0.0.1:5353: %w",
-			address, err)
+		return nil, nil, fmt.Errorf("DNS server: invalid listen address %q; use host:port, such as 127.0.0.1:5353: %w", address, err)
 	}
 	attempts := 1
 	if port == "0" {
@@ -73,7 +72,7 @@ func bind(ctx context.Context, address string) ([]*net.UDPConn, net.Listener, er
 		}
 		err = bindErr
 	}
-	return nil, nil, fmt.Errorf("name server: cannot listen on %s: %w", address, err)
+	return nil, nil, fmt.Errorf("DNS server: cannot listen on %s: %w", address, err)
 }
 
 func bindBoth(ctx context.Context, host, port string) ([]*net.UDPConn, net.Listener, error) {
@@ -165,7 +164,7 @@ func (s *Server) start() ([]listener, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running {
-		return nil, errors.New("name server: it runs already, a server runs once")
+		return nil, errors.New("DNS server: already started; a server can only be started once")
 	}
 	s.running = true
 	return s.listeners, nil
@@ -178,7 +177,7 @@ func stop(ctx context.Context, listeners []listener) (context.CancelFunc, error)
 	var problems *multierror.Error
 	for _, l := range listeners {
 		if err := l.stop(ctx); err != nil {
-			problems = multierror.Append(problems, fmt.Errorf("name server: stopping %s: %w", l, err))
+			problems = multierror.Append(problems, fmt.Errorf("DNS server: stopping %s: %w", l, err))
 		}
 	}
 	return cancel, problems.ErrorOrNil()

@@ -23,7 +23,7 @@ func (s *Server) Metrics() http.Handler {
 		w.Header().Set("Content-Type", string(expfmt.NewFormat(expfmt.TypeTextPlain)))
 		for _, family := range s.families() {
 			if _, err := expfmt.MetricFamilyToText(w, family); err != nil {
-				s.log.Debug("the metrics could not be sent", "error", err)
+				s.log.Debug("failed to send metrics", "error", err)
 				return
 			}
 		}
@@ -34,15 +34,15 @@ func (s *Server) Metrics() http.Handler {
 func (s *Server) families() []*dto.MetricFamily {
 	view, _ := s.View()
 	out := slices.Concat(s.queryFamilies(), s.clusterFamilies(), s.transferFamilies(), []*dto.MetricFamily{
-		gauge("quorate_dns_zone_serial", "Serial of the zone's SOA.", sample(float64(view.Serial))),
-		gauge("quorate_dns_zone_record_sets", "Record sets of the deployment that are served.", sample(float64(len(view.Records)))),
-		gauge("quorate_dns_zone_names", "Names that the topology declares.", sample(float64(len(view.Names)))),
-		gauge("quorate_dns_drift_record_sets", "Record sets of a zone elsewhere that differ from what is wanted.",
-			sample(float64(s.drift.Load()))), gauge("quorate_dns_tcp_connections", "TCP connections that are open.",
+		gauge("quorate_dns_zone_serial", "SOA serial number of the DNS zone.", sample(float64(view.Serial))),
+		gauge("quorate_dns_zone_record_sets", "Number of record sets served for the deployment.", sample(float64(len(view.Records)))),
+		gauge("quorate_dns_zone_names", "Number of DNS names defined by the topology.", sample(float64(len(view.Names)))),
+		gauge("quorate_dns_drift_record_sets", "Number of record sets in an external DNS zone that differ from the desired state.",
+			sample(float64(s.drift.Load()))), gauge("quorate_dns_tcp_connections", "Number of open TCP connections.",
 			sample(float64(s.connections()))),
 	})
 	if saved := s.saved.Load(); saved != 0 {
-		out = append(out, gauge("quorate_dns_state_saved_timestamp_seconds", "When the last known state was last kept.",
+		out = append(out, gauge("quorate_dns_state_saved_timestamp_seconds", "Unix time at which the server last saved its state.",
 			sample(float64(saved))))
 	}
 	// such as notifies, where there is nobody to tell
@@ -60,7 +60,7 @@ func (s *Server) queryFamilies() []*dto.MetricFamily {
 	for _, c := range readers {
 		total.add(c)
 	}
-	queries := counter("quorate_dns_queries_total", "Queries that were answered.")
+	queries := counter("quorate_dns_queries_total", "Total number of DNS queries answered.")
 	for transport, types := range [...]string{UDP: "udp", TCP: "tcp"} {
 		for t := range total.queries[transport] {
 			for r := range total.queries[transport][t] {
@@ -71,7 +71,8 @@ func (s *Server) queryFamilies() []*dto.MetricFamily {
 			}
 		}
 	}
-	drops := counter("quorate_dns_dropped_total", "Queries and connections that were not answered as asked: over a limit, or no queries.")
+	drops := counter("quorate_dns_dropped_total", "Total number of queries and connections not served normally because they exceeded a "+
+		"limit or were not valid queries.")
 	for why := range dropReasons {
 		drops.Metric = append(drops.Metric, sample(float64(total.drops[why].Load()), "reason", dropReason(why).String()))
 	}
@@ -88,13 +89,13 @@ func label[K comparable](names map[K]string, counted []K, i int) string {
 
 // clusterFamilies are how well each cluster is known.
 func (s *Server) clusterFamilies() []*dto.MetricFamily {
-	synced := gauge("quorate_dns_cluster_synced", "Whether the cluster was read by this process (1), so that its names are not those "+
-		"last known or unknown (0).")
-	watched := gauge("quorate_dns_cluster_watched", "Whether the cluster is watched now (1) or does not answer (0).")
+	synced := gauge("quorate_dns_cluster_synced", "1 if this process has synced the cluster's EndpointSlices, 0 if its DNS records come "+
+		"from saved state or are unknown.")
+	watched := gauge("quorate_dns_cluster_watched", "1 if the cluster is currently being watched, 0 if it is unreachable.")
 	contact := gauge("quorate_dns_cluster_last_contact_timestamp_seconds",
-		"When the cluster's API server last told anything; of another run, where it was not read yet.")
-	age := gauge("quorate_dns_cluster_last_contact_age_seconds", "How long ago that was.")
-	pods := gauge("quorate_dns_cluster_pods", "Pods of the cluster with an address, as last known.")
+		"Unix time of the last contact with the cluster's API server. Taken from saved state until the first sync.")
+	age := gauge("quorate_dns_cluster_last_contact_age_seconds", "Seconds since the last contact with the cluster's API server.")
+	pods := gauge("quorate_dns_cluster_pods", "Last known number of pods in the cluster that have an IP address.")
 	for _, c := range s.Status() {
 		add := func(f *dto.MetricFamily, v float64) { f.Metric = append(f.Metric, sample(v, "cluster", c.Cluster)) }
 		add(synced, truth(c.Synced))
@@ -118,10 +119,10 @@ func truth(b bool) float64 {
 // transferFamilies are the transfers to secondaries, and what they were told.
 func (s *Server) transferFamilies() []*dto.MetricFamily {
 	c := s.transfers.counters
-	transfers := counter("quorate_dns_transfers_total", "Transfers of the zone to secondaries.",
+	transfers := counter("quorate_dns_transfers_total", "Total number of zone transfers to secondary DNS servers.",
 		sample(float64(c.full.Load()), "kind", "full"), sample(float64(c.incremental.Load()), "kind", "incremental"),
 		sample(float64(c.refused.Load()), "kind", "refused"))
-	notifies := counter("quorate_dns_notifies_total", "Notifies to secondaries.")
+	notifies := counter("quorate_dns_notifies_total", "Total number of NOTIFY messages sent to secondary DNS servers.")
 	for _, n := range s.notifiers {
 		notifies.Metric = append(notifies.Metric,
 			sample(float64(n.acknowledged.Load()), "secondary", n.target.Address, "result", "acknowledged"),

@@ -102,14 +102,14 @@ func (n *notifier) note(s *snapshot, err error) {
 	switch {
 	case err == nil:
 		n.acknowledged.Add(1)
-		n.log.Debug("secondary was told of a change", "serial", s.serial)
+		n.log.Debug("secondary DNS server acknowledged NOTIFY", "serial", s.serial)
 		if n.silent {
-			n.log.Info("secondary acknowledges again", "serial", s.serial)
+			n.log.Info("secondary DNS server acknowledges NOTIFY again", "serial", s.serial)
 		}
 	default:
 		n.failed.Add(1)
 		if !n.silent {
-			n.log.Warn("a secondary does not acknowledge that the zone changed; it is told again until it does", "serial", s.serial,
+			n.log.Warn("secondary DNS server did not acknowledge NOTIFY; retrying until it does", "serial", s.serial,
 				"error", err)
 		}
 	}
@@ -147,12 +147,12 @@ func (n *notifier) send(ctx context.Context, s *snapshot) error {
 	case err != nil:
 		return fmt.Errorf("notify %s: %w", n.target.Address, err)
 	case n.key.provider != nil && reply.IsTsig() == nil:
-		return fmt.Errorf("notify %s: its acknowledgement is not signed", n.target.Address)
+		return fmt.Errorf("notify %s: the response has no TSIG signature", n.target.Address)
 	case reply.Rcode != mdns.RcodeSuccess:
-		return fmt.Errorf("notify %s: it answers %s: check that it is a secondary of %s and takes notifies from this address",
+		return fmt.Errorf("notify %s: the server returned %s: check that it is a secondary for %s and accepts NOTIFY from this address",
 			n.target.Address, mdns.RcodeToString[reply.Rcode], s.origin)
 	case reply.Opcode != mdns.OpcodeNotify:
-		return errors.New("notify " + n.target.Address + ": it answers another question")
+		return errors.New("notify " + n.target.Address + ": the response is for a different query")
 	}
 	return nil
 }
@@ -188,11 +188,11 @@ func (n *notifier) signatureFault(reply *mdns.Msg) string {
 	}
 	switch reply.IsTsig().Error {
 	case mdns.RcodeBadTime:
-		return "its clock and this machine's stand more than five minutes apart (BADTIME): set both"
+		return "the secondary's clock differs from the local clock by more than five minutes (BADTIME): synchronise the clocks"
 	case mdns.RcodeBadKey:
-		return "it does not know key " + n.key.name + " with this algorithm (BADKEY): give it the same key"
+		return "the secondary has no TSIG key " + n.key.name + " with this algorithm (BADKEY): configure the same key on both servers"
 	case mdns.RcodeBadSig:
-		return "it has another secret for key " + n.key.name + " (BADSIG): give both the same key"
+		return "the secondary has a different secret for TSIG key " + n.key.name + " (BADSIG): configure the same key on both servers"
 	}
 	return ""
 }

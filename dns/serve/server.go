@@ -111,14 +111,14 @@ func New(ctx context.Context, c Config) (*Server, error) {
 func (c Config) check() error {
 	var problems *multierror.Error
 	if c.Now == nil {
-		problems = multierror.Append(problems, errors.New("name server: no clock was given"))
+		problems = multierror.Append(problems, errors.New("DNS server: a clock is required"))
 	}
 	problems = multierror.Append(problems, checkTopology(c.Topology, c.Slots), c.Transfers.check())
 	seen := map[string]bool{}
 	for _, s := range c.Sources {
 		if s.connector() == nil || len(s.Services) == 0 || seen[s.Cluster] {
-			problems = multierror.Append(problems, fmt.Errorf("name server: source %q needs a client, at least one service, and a "+
-				"cluster of its own", s.Cluster))
+			problems = multierror.Append(problems, fmt.Errorf("DNS server: source %q needs a client, at least one Service, and a unique "+
+				"cluster name", s.Cluster))
 		}
 		seen[s.Cluster] = true
 	}
@@ -127,10 +127,10 @@ func (c Config) check() error {
 
 func checkTopology(t *regions.Topology, slots []regions.ReplicaID) error {
 	if t == nil || strings.Trim(t.Spec.DNS.Zone, ".") == "" {
-		return errors.New("name server: the topology names no zone: set spec.dns.zone")
+		return errors.New("DNS server: the topology has no DNS zone: set spec.dns.zone")
 	}
 	if err := dns.CheckNames(dns.Names(t, slots)); err != nil {
-		return fmt.Errorf("name server: zone %s: %w", t.Spec.DNS.Zone, err)
+		return fmt.Errorf("DNS server: zone %s: %w", t.Spec.DNS.Zone, err)
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func (s *Server) rebuild() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.update() {
-		s.log.Debug("zone changed", "serial", s.zone.Serial(), "records", len(s.zone.Records()))
+		s.log.Debug("DNS zone updated", "serial", s.zone.Serial(), "records", len(s.zone.Records()))
 	}
 }
 
@@ -255,7 +255,7 @@ func (s *Server) Status() []SourceStatus {
 func (s *Server) WaitSynced(ctx context.Context) error {
 	for _, w := range s.watchers {
 		if !w.isSynced() {
-			s.log.Info("waiting for the first reading of EndpointSlices", "cluster", w.source.Cluster, "namespace", w.source.Namespace)
+			s.log.Info("waiting for the initial sync of EndpointSlices", "cluster", w.source.Cluster, "namespace", w.source.Namespace)
 		}
 		select {
 		case <-w.synced:
@@ -275,11 +275,11 @@ func (s *Server) unsynced(cause error) error {
 		}
 		err := w.status().Err
 		if err == nil {
-			err = fmt.Errorf("cluster %s: EndpointSlices of %s in namespace %s were not read yet", w.source.Cluster,
+			err = fmt.Errorf("cluster %s: EndpointSlices of %s in namespace %s are not synced yet", w.source.Cluster,
 				strings.Join(w.services(), ", "), w.source.Namespace)
 		}
 		problems = multierror.Append(problems, err)
 	}
-	return fmt.Errorf("names of zone %s: %w, waiting for the first reading: %w", strings.TrimSuffix(s.zone.current.Load().origin, "."),
-		cause, problems.ErrorOrNil())
+	return fmt.Errorf("DNS records of zone %s: %w while waiting for the initial sync: %w",
+		strings.TrimSuffix(s.zone.current.Load().origin, "."), cause, problems.ErrorOrNil())
 }

@@ -40,11 +40,12 @@ func (s *Server) restoreState(ctx context.Context, state State) (after *uint32) 
 	}
 	after, err := s.restore(ctx, state.Load)
 	if err != nil {
-		s.log.Error("the last known state cannot be taken up, or not all of it; names of clusters of which nothing is known are answered "+
-			"with SERVFAIL until these are read", "error", err)
+		s.log.Error("failed to restore some or all of the saved state; queries for clusters without known records return SERVFAIL until "+
+			"those clusters are synced", "error", err)
 	}
 	if _, foreign := errors.AsType[foreignState](err); foreign {
-		s.log.Error("the last known state is not overwritten, so nothing is kept from now on: name another place for it, or remove it")
+		s.log.Error("the existing saved state will not be overwritten, so saving is disabled: choose another location for the state, or " +
+			"delete it")
 		s.state = nil
 	}
 	return after
@@ -57,7 +58,7 @@ func (s *Server) restoreShared(ctx context.Context, shared Shared) (after *uint3
 	}
 	after, err := s.restore(ctx, shared.Load)
 	if err != nil {
-		s.log.Warn("what other servers of the zone knew cannot be taken up, or not all of it", "error", err)
+		s.log.Warn("failed to restore some or all of the state shared by the zone's other DNS servers", "error", err)
 	}
 	return after
 }
@@ -70,8 +71,8 @@ func (s *Server) share(ctx context.Context) {
 		defer cancel()
 		err := s.shared.Update(ctx, s.merge)
 		if err != nil && !told {
-			s.log.Warn("what is known of the clusters cannot be shared; a server that starts in a new place while one of them is away "+
-				"may answer SERVFAIL for it", "error", err)
+			s.log.Warn("failed to share state with other DNS servers; a server that starts without saved state while a cluster is "+
+				"unreachable may return SERVFAIL for that cluster", "error", err)
 		}
 		told = err != nil
 	})
@@ -83,12 +84,12 @@ func (s *Server) share(ctx context.Context) {
 func (s *Server) merge(present []byte) ([]byte, error) {
 	there, err := unsealState(present)
 	if _, foreign := errors.AsType[foreignState](err); foreign {
-		return nil, fmt.Errorf("what is shared now is left alone: %w", err)
+		return nil, fmt.Errorf("not overwriting the existing shared state: %w", err)
 	}
 	shared := err == nil && s.isOurs(there) == nil
 	if shared {
 		if err := s.learn(there); err != nil {
-			s.log.Debug("not all that other servers of the zone know can be taken up", "error", err)
+			s.log.Debug("failed to merge some of the state shared by the zone's other DNS servers", "error", err)
 		}
 	}
 	known, ok := s.known()

@@ -152,7 +152,7 @@ func (w *watcher) attempted(ctx context.Context, verb string, err error) {
 		if w.err == nil || w.failing != verb && verb != "watch" {
 			return // what may be listed and not watched is listed again and again
 		}
-		w.log.Warn("cluster is watched again") // as loud as the failure: who read of that must not be left with it
+		w.log.Warn("cluster watch restored") // as loud as the failure: who read of that must not be left with it
 		w.err, w.told = nil, Told{}
 		return
 	}
@@ -161,15 +161,15 @@ func (w *watcher) attempted(ctx context.Context, verb string, err error) {
 	}
 	w.failing = verb
 	w.err = fmt.Errorf("cluster %s: cannot %s EndpointSlices in namespace %s: %w", w.source.Cluster, verb, w.source.Namespace, err)
-	meanwhile := "its last known names are kept"
+	meanwhile := "serving its last known DNS records"
 	if !w.isSynced() && w.restoredAt.IsZero() {
-		meanwhile = "nothing is known of its names yet"
+		meanwhile = "its DNS records are not known yet"
 	}
 	switch full, brief, lasts := w.told.Next(string(apierrors.ReasonForError(err)), now); {
 	case full:
-		w.log.Warn("cluster cannot be watched, "+meanwhile, "error", err)
+		w.log.Warn("cannot watch cluster; "+meanwhile, "error", err)
 	case brief:
-		w.log.Warn("cluster still cannot be watched, "+meanwhile, "for", lasts)
+		w.log.Warn("still cannot watch cluster; "+meanwhile, "for", lasts)
 	}
 }
 
@@ -179,7 +179,7 @@ func (w *watcher) change(alter func(*sliceSet)) error {
 	alter(w.slices)
 	w.pods = w.slices.endpoints()
 	for _, manager := range w.slices.strangers() {
-		w.log.Info("EndpointSlices that Kubernetes does not manage are left out", "manager", manager)
+		w.log.Info("ignoring EndpointSlices that are not managed by Kubernetes", "manager", manager)
 	}
 	w.current()
 	w.mu.Unlock()
@@ -196,7 +196,7 @@ func (w *watcher) current() {
 func (w *watcher) changeOne(obj any, alter func(*sliceSet, *discoveryv1.EndpointSlice)) error {
 	slice, ok := obj.(*discoveryv1.EndpointSlice)
 	if !ok {
-		return fmt.Errorf("cluster %s: watch of EndpointSlices sent a %T", w.source.Cluster, obj)
+		return fmt.Errorf("cluster %s: the EndpointSlice watch returned unexpected type %T", w.source.Cluster, obj)
 	}
 	return w.change(func(s *sliceSet) { alter(s, slice) })
 }
@@ -216,7 +216,7 @@ func (w *watcher) Replace(objects []any, _ string) error {
 	for _, obj := range objects {
 		slice, ok := obj.(*discoveryv1.EndpointSlice)
 		if !ok {
-			return fmt.Errorf("cluster %s: list of EndpointSlices holds a %T", w.source.Cluster, obj)
+			return fmt.Errorf("cluster %s: the EndpointSlice list contains unexpected type %T", w.source.Cluster, obj)
 		}
 		all = append(all, slice)
 	}
@@ -228,7 +228,7 @@ func (w *watcher) Replace(objects []any, _ string) error {
 		w.reading = false
 		if !w.isSynced() {
 			close(w.synced)
-			w.log.Info("cluster is read", "slices", len(all))
+			w.log.Info("cluster synced", "slices", len(all))
 		}
 	})
 }

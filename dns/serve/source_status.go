@@ -65,7 +65,7 @@ func (w *watcher) status() SourceStatus {
 	case !out.Synced:
 		out.Restored = w.restoredAt
 	case w.reading && w.err == nil:
-		out.Err = fmt.Errorf("cluster %s: it is being read again", w.source.Cluster)
+		out.Err = fmt.Errorf("cluster %s: resync in progress", w.source.Cluster)
 	}
 	return out
 }

@@ -98,18 +98,18 @@ func (k knownState) seal() ([]byte, error) {
 func unsealState(data []byte) (knownState, error) {
 	var sealed sealedState
 	if err := json.Unmarshal(data, &sealed); err != nil {
-		return knownState{}, fmt.Errorf("it is not the state of a name server: %w", err)
+		return knownState{}, fmt.Errorf("not a valid DNS server state: %w", err)
 	}
 	if major, _, _ := strings.Cut(sealed.FormatVersion, "."); major != "1" {
-		return knownState{}, foreignState{fmt.Errorf("its format %q is unknown to this version, which writes %s", sealed.FormatVersion,
+		return knownState{}, foreignState{fmt.Errorf("unsupported state format %q; this version uses %s", sealed.FormatVersion,
 			stateVersion)}
 	}
 	if sum := sha256.Sum256(sealed.State); hex.EncodeToString(sum[:]) != sealed.SHA256 {
-		return knownState{}, errors.New("its digest does not match: it is damaged")
+		return knownState{}, errors.New("the saved state is corrupt: checksum mismatch")
 	}
 	var known knownState
 	if err := json.Unmarshal(sealed.State, &known); err != nil {
-		return knownState{}, fmt.Errorf("it is not the state of a name server: %w", err)
+		return knownState{}, fmt.Errorf("not a valid DNS server state: %w", err)
 	}
 	if known.Kept.IsZero() { // it is of a version before 1.2, and was kept when the last cluster told something, or later
 		for _, c := range known.Clusters {
@@ -197,7 +197,8 @@ func (s *Server) save(ctx context.Context) {
 		err = s.state.Save(ctx, data)
 	}
 	if err != nil {
-		s.log.Error("the last known state could not be kept; a restart without the clusters would answer what was kept before, or SERVFAIL",
+		s.log.Error("failed to save state; if the server restarts while the clusters are unreachable, it will return stale records or "+
+			"SERVFAIL",
 			"error", err)
 		return
 	}
@@ -227,7 +228,7 @@ func (f StateFile) Save(_ context.Context, data []byte) error {
 		err = pending.Replace(string(f))
 	}
 	if err != nil {
-		return fmt.Errorf("keep the state in %s: %w", f, err)
+		return fmt.Errorf("save the DNS server state to %s: %w", f, err)
 	}
 	// the file is in its place; a directory that may not be read, or some file systems, cannot do it
 	_ = atomicfile.SyncDir(filepath.Dir(string(f)))

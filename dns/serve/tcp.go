@@ -51,9 +51,9 @@ func (s *streams) serve() error {
 		case errors.Is(err, net.ErrClosed) && s.isEnding():
 			return nil
 		case errors.Is(err, net.ErrClosed):
-			return fmt.Errorf("name server: %s stopped answering: %w", s, err)
+			return fmt.Errorf("DNS server: listener %s stopped: %w", s, err)
 		default:
-			s.log.Warn("a connection could not be accepted", "socket", s, "error", err)
+			s.log.Warn("failed to accept connection", "socket", s, "error", err)
 			<-time.After(acceptPause)
 		}
 	}
@@ -77,7 +77,7 @@ func (s *streams) begin(conn net.Conn) {
 		defer s.end(conn)
 		c := &stream{streams: s, answerer: s.answerer, conn: conn, from: from}
 		if err := c.serve(); err != nil {
-			s.log.Debug("a connection ended", "from", conn.RemoteAddr(), "error", err)
+			s.log.Debug("connection closed", "from", conn.RemoteAddr(), "error", err)
 		}
 	})
 }
@@ -175,7 +175,7 @@ func (c *stream) read(reader *bufio.Reader) ([]byte, error) {
 	size := int(binary.BigEndian.Uint16(length[:]))
 	if size < headerSize {
 		c.streams.counters.dropped(droppedMalformed)
-		return nil, fmt.Errorf("a message of %d octets is none", size)
+		return nil, fmt.Errorf("invalid DNS message length: %d bytes", size)
 	}
 	if size > streamBuffer {
 		query := make([]byte, size)
@@ -204,7 +204,7 @@ func (c *stream) answer(writer *bufio.Writer, wire []byte) error {
 	}
 	c.out = c.reply(c.out[:0], wire, TCP)
 	if len(c.out) == 0 {
-		return errors.New("a message is no query")
+		return errors.New("the message is not a DNS query")
 	}
 	return writeMessage(writer, c.out)
 }

@@ -190,7 +190,7 @@ func serialOf(query asked) (uint32, bool) {
 const messageSize = 32 << 10
 
 // errTooLarge is for a record that fits into no message: it cannot be made of valid values.
-var errTooLarge = errors.New("a record is larger than a message")
+var errTooLarge = errors.New("a record exceeds the maximum DNS message size")
 
 // sendAll sends records in as many messages as they take, each signed where the query was.
 func sendAll(query asked, records func(yield func(mdns.RR) bool), write func([]byte) error) error {
@@ -254,11 +254,12 @@ func (t Transfers) check() error {
 	problems := multierror.Append(nil, err)
 	for _, target := range t.NotifyTo {
 		if _, err := netip.ParseAddrPort(target.Address); err != nil {
-			problems = multierror.Append(problems, fmt.Errorf("name server: secondary %q: address:port is wanted, such as 10.0.0.53:53: %w",
-				target.Address, err))
+			problems = multierror.Append(problems, fmt.Errorf("DNS server: secondary %q: expected address:port, such as 10.0.0.53:53: "+
+				"%w", target.Address, err))
 		}
 		if _, known := ring[dns.Canonical(target.Key)]; target.Key != "" && !known {
-			problems = multierror.Append(problems, fmt.Errorf("name server: secondary %s: there is no key %q", target.Address, target.Key))
+			problems = multierror.Append(problems, fmt.Errorf("DNS server: secondary %s: TSIG key %q not found", target.Address,
+				target.Key))
 		}
 	}
 	return problems.ErrorOrNil()

@@ -77,9 +77,9 @@ func (r *packetReader) serve() error {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			return nil
 		case errors.Is(err, net.ErrClosed):
-			return fmt.Errorf("name server: %s stopped answering: %w", r, err)
+			return fmt.Errorf("DNS server: listener %s stopped: %w", r, err)
 		case err != nil:
-			r.log.Debug("queries could not be read", "socket", r, "error", err)
+			r.log.Debug("failed to read DNS queries", "socket", r, "error", err)
 			continue // such as the report of an earlier reply that did not arrive
 		}
 		r.send(r.answerBatch(r.in[:n]))
@@ -131,7 +131,7 @@ func (r *packetReader) send(count int) {
 	for rest := r.out[:count]; len(rest) > 0; {
 		n, err := r.packets.WriteBatch(rest, 0)
 		if err != nil {
-			r.log.Debug("an answer could not be sent", "to", rest[0].Addr, "error", err)
+			r.log.Debug("failed to send DNS response", "to", rest[0].Addr, "error", err)
 			n = max(n, 1)
 		}
 		rest = rest[n:]

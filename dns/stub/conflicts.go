@@ -49,11 +49,13 @@ func (c *corefile) conflicts(where string, e Entry, own *fragment, port string) 
 		more, problems := e.judge(where, c.claims(b, port))
 		notes, err = append(notes, more...), errors.Join(err, errors.Join(problems...))
 		if i := slices.IndexFunc(b.keys, func(k token) bool { return zoneOf(k.text).unknown }); i >= 0 {
-			notes = append(notes, fmt.Sprintf("%s, line %d: which zone %s stands for is not known", where, b.keys[i].line, b.keys[i].text))
+			notes = append(notes, fmt.Sprintf("%s, line %d: cannot determine which DNS zone %s expands to, so it was not checked for "+
+				"conflicts", where, b.keys[i].line, b.keys[i].text))
 		}
 	}
 	for _, d := range c.imports {
-		notes = append(notes, fmt.Sprintf("%s, line %d: what `import %s` brings in is not known", where, d.line, strings.Join(d.args, " ")))
+		notes = append(notes, fmt.Sprintf("%s, line %d: cannot read the files of `import %s`, so they were not checked for conflicts",
+			where, d.line, strings.Join(d.args, " ")))
 	}
 	return notes, err
 }
@@ -95,10 +97,11 @@ func (c *corefile) claims(b block, port string) []claim {
 		first, holds := answers()[d.name]
 		switch {
 		case d.name == "forward" && len(d.args) > 0 && d.args[0] != ".":
-			out = append(out, claim{zone: dns.Canonical(d.args[0]), line: d.line, by: "plugin forward"})
+			out = append(out, claim{zone: dns.Canonical(d.args[0]), line: d.line, by: "the forward plugin"})
 		case holds && len(d.args) > first:
 			for _, arg := range d.args[first:] {
-				out = append(out, claim{zone: dns.Canonical(zoneIn(d.name, arg)), line: d.line, by: "plugin " + d.name, holds: true})
+				out = append(out, claim{zone: dns.Canonical(zoneIn(d.name, arg)), line: d.line, by: "the " + d.name + " plugin",
+					holds: true})
 			}
 		}
 	}
@@ -128,21 +131,23 @@ func (e Entry) against(k claim) (why, note string) {
 	for _, name := range names {
 		switch {
 		case k.zone == name:
-			return fmt.Sprintf("%s answers for %s already: remove that first, or leave the zone to it", k.by, bare(name)), ""
+			return fmt.Sprintf("%s already handles %s: remove it first, or keep using it instead of a stub entry", k.by, bare(name)), ""
 		case dns.Within(k.zone, name):
-			return fmt.Sprintf("%s takes %s away, which is part of %s: remove that first", k.by, bare(k.zone), bare(name)), ""
+			return fmt.Sprintf("%s handles %s, a subdomain of %s, and would take precedence over the stub entry: remove it first", k.by,
+				bare(k.zone), bare(name)), ""
 		}
 	}
 	switch {
 	case k.zone == "." || !dns.Within(e.Zone, k.zone):
 		return "", ""
 	case k.holds && e.hides:
-		return "", fmt.Sprintf("%s has answers of its own for %s; the entry hides those below %s", k.by, bare(k.zone), bare(e.Zone))
+		return "", fmt.Sprintf("%s serves its own records for %s; the stub entry shadows any records under %s", k.by, bare(k.zone),
+			bare(e.Zone))
 	case k.holds:
-		return fmt.Sprintf("%s has answers of its own for %s: an entry would hide those below %s; if there are none, write it with --force",
-			k.by, bare(k.zone), bare(e.Zone)), ""
+		return fmt.Sprintf("%s serves its own records for %s, and the stub entry would shadow any records under %s; if there are none, "+
+			"pass --force", k.by, bare(k.zone), bare(e.Zone)), ""
 	}
-	return "", fmt.Sprintf("%s passes %s on; the entry takes %s out of that", k.by, bare(k.zone), bare(e.Zone))
+	return "", fmt.Sprintf("%s forwards %s; the stub entry takes precedence for %s", k.by, bare(k.zone), bare(e.Zone))
 }
 
 func bare(name string) string { return strings.TrimSuffix(name, ".") }

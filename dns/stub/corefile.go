@@ -75,7 +75,7 @@ func (p *parser) block() error {
 	}
 	if p.more() && p.text() == "{" {
 		if len(b.keys) == 0 {
-			return &SyntaxError{Line: p.tokens[p.at].line, Why: "this block has no zone"}
+			return &SyntaxError{Line: p.tokens[p.at].line, Why: "the server block has no zone"}
 		}
 		b.braces = true
 		p.at++
@@ -121,7 +121,7 @@ func (p *parser) keys(b *block) error {
 		}
 		key := p.tokens[p.at]
 		if key.text == "}" {
-			return &SyntaxError{Line: key.line, Why: "this closing brace has no opening one"}
+			return &SyntaxError{Line: key.line, Why: "unmatched closing brace"}
 		}
 		if key.text != "" {
 			key.text, expecting = strings.CutSuffix(key.text, ",")
@@ -151,7 +151,7 @@ func (p *parser) directives(b *block) error {
 	for p.more() {
 		if p.text() == "}" {
 			if !b.braces {
-				return &SyntaxError{Line: p.tokens[p.at].line, Why: "this closing brace has no opening one"}
+				return &SyntaxError{Line: p.tokens[p.at].line, Why: "unmatched closing brace"}
 			}
 			b.to = p.tokens[p.at].to
 			p.at++
@@ -164,7 +164,7 @@ func (p *parser) directives(b *block) error {
 		b.directives = append(b.directives, d)
 	}
 	if b.braces {
-		return &SyntaxError{Line: b.line, Why: "the block that begins here is never closed"}
+		return &SyntaxError{Line: b.line, Why: "the block that starts here has no closing brace"}
 	}
 	b.to = len(p.data)
 	return nil
@@ -181,7 +181,7 @@ func (p *parser) directive() (directive, error) {
 		case depth == 0 && p.newLine():
 			return d, nil
 		case text == "}" && depth == 0:
-			return d, &SyntaxError{Line: p.tokens[p.at].line, Why: "a closing brace must stand on a line of its own"}
+			return d, &SyntaxError{Line: p.tokens[p.at].line, Why: "a closing brace must be on its own line"}
 		case text == "}":
 			depth--
 		case !d.nested:
@@ -189,7 +189,7 @@ func (p *parser) directive() (directive, error) {
 		}
 	}
 	if depth > 0 {
-		return d, &SyntaxError{Line: d.line, Why: "the braces that open here are never closed"}
+		return d, &SyntaxError{Line: d.line, Why: "unmatched opening brace"}
 	}
 	return d, nil
 }
@@ -227,15 +227,15 @@ func (c *corefile) openEnded(where string) error {
 	for _, b := range c.blocks {
 		if !b.braces {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
-				Line: b.line, Why: "this block has no braces and goes on to the end of the file: put braces around it first",
+				Line: b.line, Why: "this server block has no braces, so it extends to the end of the file: add braces first",
 			})
 		}
 	}
 	for _, d := range c.imports {
 		if brought := c.expand([]directive{d}, 0); len(brought) > 0 && brought[0].name != "import" && !brought[len(brought)-1].nested {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
-				Line: d.line, Why: "the snippet that is imported here begins a block without braces, which goes on to the end of the " +
-					"file: import it within a block",
+				Line: d.line, Why: "the imported snippet starts a server block without braces, which extends to the end of the file: " +
+					"import it inside a block",
 			})
 		}
 	}

@@ -35,7 +35,7 @@ type EditedError struct{ Where, Why string }
 
 // Error says how to go on.
 func (e *EditedError) Error() string {
-	return fmt.Sprintf("%s: %s; --force overwrites that", e.Where, e.Why)
+	return fmt.Sprintf("%s: %s; pass --force to overwrite it", e.Where, e.Why)
 }
 
 // refuse keeps the first state that was found, and all refusals.

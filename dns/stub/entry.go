@@ -46,7 +46,7 @@ const dnsPort = 53
 // Delegation sends the deployment's zone to its authority.
 func Delegation(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
 	if len(servers) == 0 {
-		return Entry{}, errors.New("no authority is known to which the zone could be sent")
+		return Entry{}, errors.New("no authoritative DNS server is configured to forward the zone to")
 	}
 	zone := dns.Canonical(t.Spec.DNS.Zone)
 	return Entry{Deployment: t.Metadata.Name, Zone: zone, Domains: []Domain{{
@@ -81,8 +81,8 @@ func Chain(in ChainInput, cluster string) (Entry, error) {
 			d.Rewrites, err = in.rewrites(c)
 			problems = errors.Join(problems, err)
 		} else if d.To = in.Servers[c.Name]; len(d.To) == 0 {
-			problems = errors.Join(problems, fmt.Errorf("cluster %s: no address at which the other clusters reach its DNS is known",
-				c.Name))
+			problems = errors.Join(problems, fmt.Errorf("cluster %s: no address is configured at which other clusters can reach its DNS "+
+				"server", c.Name))
 		}
 		entry.Domains = append(entry.Domains, d)
 	}
@@ -96,8 +96,8 @@ func (in ChainInput) distinct() error {
 	for _, cluster := range slices.Sorted(maps.Keys(in.Servers)) {
 		for _, server := range in.Servers[cluster] {
 			if other, twice := of[server]; twice && other != cluster {
-				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("%s is named as the DNS of %s and of %s: one of them would "+
-					"be asked for the names of the other", server, other, cluster)})
+				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("%s is configured as the DNS server of both %s and %s, so "+
+					"one cluster would receive the other's queries", server, other, cluster)})
 			}
 			of[server] = cluster
 		}
@@ -131,7 +131,7 @@ func (in ChainInput) rewrites(c regions.Cluster) ([]Rewrite, error) {
 	for _, pool := range t.Pools(c) {
 		service := in.Services[pool.Name]
 		if service == "" {
-			return nil, fmt.Errorf("cluster %s: the governing Service of pool %s is not known", c.Name, pool.Name)
+			return nil, fmt.Errorf("cluster %s: cannot determine the governing Service of StatefulSet %s", c.Name, pool.Name)
 		}
 		services[service] = true
 		out = append(out, Rewrite{

@@ -60,8 +60,8 @@ func (c *corefile) find(deployment string) (*fragment, error) {
 			end = mark
 		default:
 			return nil, &SyntaxError{
-				Line: mark.line, Why: fmt.Sprintf("this mark of quorate for deployment %s is in the wrong place: remove by hand the "+
-					"lines that quorate wrote, and their marks", deployment),
+				Line: mark.line, Why: fmt.Sprintf("misplaced quorate:begin or quorate:end marker for deployment %s: manually remove the "+
+					"stub entry and its marker comments", deployment),
 			}
 		}
 	}
@@ -70,8 +70,8 @@ func (c *corefile) find(deployment string) (*fragment, error) {
 		return nil, nil
 	case end == nil:
 		return nil, &SyntaxError{
-			Line: begin.line, Why: fmt.Sprintf("the mark that ends what quorate wrote for deployment %s is missing: remove those lines "+
-				"by hand, with this one", deployment),
+			Line: begin.line, Why: fmt.Sprintf("the quorate:end marker for deployment %s is missing: manually remove the stub entry, "+
+				"including this quorate:begin line", deployment),
 		}
 	}
 	f := &fragment{at: begin.at, to: end.to, line: begin.line, body: c.data[begin.to:end.at], hash: strings.Join(hash, " ")}
@@ -119,9 +119,9 @@ func (c *corefile) unmarked(body string) *fragment {
 func (f *fragment) changed(begin, end, deployment string) string {
 	switch {
 	case begin != fmt.Sprintf("%s %s %s", beginMark, deployment, f.hash), end != fmt.Sprintf("%s %s", endMark, deployment):
-		return "someone has changed its marks"
+		return "the marker comments of the stub entry were modified outside quorate"
 	case digest(f.body) != f.hash:
-		return "someone has changed what quorate wrote there"
+		return "the stub entry was modified outside quorate"
 	}
 	return ""
 }

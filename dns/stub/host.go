@@ -35,8 +35,8 @@ func (c *corefile) host() (Host, error) {
 			z := zoneOf(key.text)
 			if z.unknown {
 				unknown = &SyntaxError{
-					Line: b.line, Why: "an entry takes the port of the block for `.`, and this may be that block: write its zone out " +
-						"instead of " + key.text,
+					Line: b.line, Why: "cannot determine whether this is the server block for `.`, whose port the stub entry must use: " +
+						"replace " + key.text + " with the literal zone name",
 				}
 			}
 			if z.name != "." || found && portOf(z.port) != portOf(out.Port) {
@@ -53,8 +53,8 @@ func (c *corefile) host() (Host, error) {
 			out.Bind = append(out.Bind, slices.DeleteFunc(bound, func(a string) bool { return slices.Contains(out.Bind, a) })...)
 			if everywhere && len(out.Bind) > 0 {
 				return out, &SyntaxError{
-					Line: b.line, Why: "one block for `.` listens on all addresses and another one on its own, and an entry cannot do " +
-						"both: give each of them its addresses with `bind`",
+					Line: b.line, Why: "one server block for `.` listens on all addresses and another binds specific addresses, and the " +
+						"stub entry cannot match both: set `bind` in both blocks",
 				}
 			}
 		}
@@ -72,7 +72,7 @@ func (c *corefile) bound(b block) ([]string, error) {
 		switch {
 		case d.name == "bind" && d.nested:
 			return nil, &SyntaxError{
-				Line: d.line, Why: "this `bind` has exceptions, which an entry cannot repeat: list the addresses themselves",
+				Line: d.line, Why: "this `bind` uses `except`, which the stub entry cannot reproduce: list the addresses explicitly",
 			}
 		case d.name == "bind":
 			out = append(out, d.args...)

@@ -47,7 +47,7 @@ func parseObject(text string) (*object, error) {
 		return nil, jsonError(text, d, err)
 	}
 	if first != json.Delim('{') {
-		return nil, errors.New("it is not a JSON object")
+		return nil, errors.New("the value is not a JSON object")
 	}
 	o := &object{text: text, open: int(d.InputOffset())}
 	for d.More() {
@@ -65,7 +65,7 @@ func parseObject(text string) (*object, error) {
 		p.to = int(d.InputOffset())
 		p.valueAt = p.to - len(p.value)
 		if slices.ContainsFunc(o.pairs, func(other pair) bool { return other.key == p.key }) {
-			return nil, fmt.Errorf("key %q is there twice", p.key)
+			return nil, fmt.Errorf("duplicate key %q", p.key)
 		}
 		o.pairs = append(o.pairs, p)
 	}
@@ -74,14 +74,14 @@ func parseObject(text string) (*object, error) {
 	}
 	o.close = int(d.InputOffset()) - 1
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("there is more text after the JSON object")
+		return nil, errors.New("unexpected data after the JSON object")
 	}
 	return o, nil
 }
 
 func jsonError(text string, d *json.Decoder, err error) error {
 	line := 1 + strings.Count(text[:min(int(d.InputOffset()), len(text))], "\n")
-	return &SyntaxError{Line: line, Why: "it is not valid JSON: " + err.Error()}
+	return &SyntaxError{Line: line, Why: "invalid JSON: " + err.Error()}
 }
 
 // end is behind the last member, or behind the opening brace.
@@ -171,14 +171,14 @@ func (in Input) planStubDomains() (Edit, error) {
 // brackets of an IPv6 address (kubernetes/dns, pkg/dns/config/config.go and pkg/dnsmasq/nanny.go).
 func (in Input) stubValue() (string, error) {
 	if len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0 {
-		return "", errors.New("kube-dns cannot rewrite names, so this cluster cannot be chained with others: send the zone to an " +
-			"authority instead")
+		return "", errors.New("--chain does not work here, because kube-dns cannot rewrite names: forward the zone to an authoritative " +
+			"DNS server instead")
 	}
 	var addresses []string
 	for _, to := range in.Entry.Domains[0].To {
 		if to.Port() != dnsPort && to.Addr().Is6() {
-			return "", fmt.Errorf("the stubDomains of kube-dns take no port with an IPv6 address, and %s is not at port %d: name an IPv4 "+
-				"address", to, dnsPort)
+			return "", fmt.Errorf("kube-dns stubDomains do not support a port with an IPv6 address, and %s does not use port %d: use an "+
+				"IPv4 address", to, dnsPort)
 		}
 		addresses = append(addresses, quoted(servers([]netip.AddrPort{to})))
 	}
@@ -195,9 +195,9 @@ func (in Input) stubState(edit *Edit, o *object, note stubNote) {
 	case i < 0:
 		edit.State = Absent
 	case digest(string(o.pairs[i].value)) != note.Hash:
-		edit.State, edit.Why = Edited, "someone has changed what quorate wrote there"
+		edit.State, edit.Why = Edited, "the stub entry was modified outside quorate"
 	case note.Zone != zone || string(o.pairs[i].value) != want:
-		edit.State, edit.Why = Outdated, "quorate wrote it for an earlier state of the topology"
+		edit.State, edit.Why = Outdated, "the stub entry was generated from an earlier version of the topology"
 	default:
 		edit.State = Present
 	}
@@ -214,7 +214,8 @@ func (in Input) stubState(edit *Edit, o *object, note stubNote) {
 	var others []claim
 	for j, p := range o.pairs {
 		if j != i {
-			others = append(others, claim{zone: dns.Canonical(p.key), line: 1 + strings.Count(o.text[:p.at], "\n"), by: "an entry"})
+			others = append(others, claim{zone: dns.Canonical(p.key), line: 1 + strings.Count(o.text[:p.at], "\n"),
+				by: "an existing stub domain"})
 		}
 	}
 	notes, problems := in.Entry.judge(where, others)
@@ -261,7 +262,7 @@ func (in Input) addStub(edit *Edit, o *object, note stubNote) error {
 	encoded, err := json.Marshal(stubNote{Zone: zone, Hash: digest(value), Made: made})
 	edit.Exists, edit.Annotation.After = true, string(encoded)
 	if _, bad := parseObject(edit.After); bad != nil {
-		return fmt.Errorf("what would be written cannot be read: %w", bad)
+		return fmt.Errorf("the generated configuration cannot be parsed: %w", bad)
 	}
 	return err
 }

@@ -117,7 +117,7 @@ func (l *lexer) quoted() error {
 		text = append(text, c)
 		escaped = false
 	}
-	return &SyntaxError{Line: t.line, Why: "the quotes that open here are never closed"}
+	return &SyntaxError{Line: t.line, Why: "unterminated quoted string"}
 }
 
 // word goes to the next white space. A carriage return is no white space within it, and left out.

@@ -21,8 +21,8 @@ func (e Entry) itself(h Host, own []netip.AddrPort) error {
 		for _, to := range d.To {
 			local := to.Port() == h.port() && (to.Addr().IsLoopback() || slices.Contains(h.Bind, to.Addr().String()))
 			if local || slices.Contains(own, to) {
-				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("%s would be forwarded to %s, which is this cluster's own "+
-					"DNS: every question would come back to it", bare(d.Names[0]), to)})
+				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("forwarding %s to %s would create a loop, because that "+
+					"address is this cluster's own DNS server", bare(d.Names[0]), to)})
 			}
 		}
 	}
@@ -35,8 +35,8 @@ func (e Entry) within() []string {
 	for _, d := range e.Domains {
 		for _, to := range d.To {
 			if to.Addr().IsLoopback() {
-				out = append(out, fmt.Sprintf("%s is loopback: the cluster's DNS looks there for a server in its own pod, not on this "+
-					"machine", to))
+				out = append(out, fmt.Sprintf("%s is a loopback address: the cluster DNS would forward queries to its own pod, not to "+
+					"this machine", to))
 			}
 		}
 	}
@@ -51,7 +51,7 @@ func ParseServer(text string) (netip.AddrPort, error) {
 	}
 	server, err := netip.ParseAddrPort(text)
 	if err != nil || server.Port() == 0 {
-		return netip.AddrPort{}, fmt.Errorf("%q is not the address of a name server: write an IP address, with a port if it is not %d",
+		return netip.AddrPort{}, fmt.Errorf("%q is not a valid DNS server address: use an IP address, with a port if it is not %d",
 			text, dnsPort)
 	}
 	return netip.AddrPortFrom(server.Addr().Unmap(), server.Port()), nil

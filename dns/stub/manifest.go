@@ -43,7 +43,7 @@ func ReadFile(text, configMap string) (File, error) {
 func readManifest(text, configMap string) (File, error) {
 	documents, err := documentsOf(text)
 	if err != nil {
-		return File{}, fmt.Errorf("this manifest cannot be read: %w; correct it, or give the Corefile alone", explainYAML(err, text))
+		return File{}, fmt.Errorf("cannot parse the manifest: %w; fix it, or pass only the Corefile", explainYAML(err, text))
 	}
 	var names, others []string
 	var found *yaml.Node
@@ -61,9 +61,10 @@ func readManifest(text, configMap string) (File, error) {
 	}
 	switch {
 	case len(names) > 1:
-		return File{}, fmt.Errorf("ConfigMaps %s hold a %s each: choose one with --config-map", strings.Join(names, " and "), CorefileKey)
+		return File{}, fmt.Errorf("ConfigMaps %s each contain a %s: select one with --config-map", strings.Join(names, " and "),
+			CorefileKey)
 	case found == nil:
-		return File{}, fmt.Errorf("%s with the key %s is not in this manifest, only %s: give the one that CoreDNS reads",
+		return File{}, fmt.Errorf("the manifest contains no %s with the key %s (found: %s): pass the ConfigMap that CoreDNS uses",
 			strings.TrimSpace("ConfigMap "+configMap), CorefileKey, strings.Join(others, ", "))
 	}
 	return File{Corefile: found.Value, text: text, value: found}, nil
@@ -92,8 +93,8 @@ func (f File) With(corefile string) (string, error) {
 	}
 	if !ok {
 		return "", &SyntaxError{
-			Line: f.value.Line, Why: "the entry cannot be added to this " + CorefileKey +
-				" without a change of something else: write it as a block, `" + CorefileKey + ": |`",
+			Line: f.value.Line, Why: "cannot add the stub entry to this " + CorefileKey + " without changing other content: rewrite the " +
+				"value as a YAML block scalar, `" + CorefileKey + ": |`",
 		}
 	}
 	return out, nil

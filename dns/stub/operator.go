@@ -27,8 +27,8 @@ func (in Input) planOperator() (Edit, error) {
 	name := "quorate-" + digest(in.Entry.Deployment)[:6] // a service name of RFC 6335 §5.1 has 15 characters at most
 	edit := Edit{Object: "dns.operator/default", Key: "spec.servers", State: Absent}
 	if chained := len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0; chained && !in.Remove {
-		edit.refuse(Absent, errors.New("this cluster cannot be chained with others, since the DNS operator of OpenShift cannot rewrite "+
-			"names: send the zone to an authority instead"))
+		edit.refuse(Absent, errors.New("--chain does not work here, because the OpenShift DNS operator cannot rewrite names: forward "+
+			"the zone to an authoritative DNS server instead"))
 		return edit, nil
 	}
 	held, err := in.operatorForwards()
@@ -38,8 +38,8 @@ func (in Input) planOperator() (Edit, error) {
 	if in.Remove {
 		if edit.Existed = held != nil; edit.Existed {
 			edit.State = Present
-			edit.Notes = append(edit.Notes, fmt.Sprintf("remove the server of zone %s, %s, from %s of %s", bare(in.Entry.Zone), name,
-				edit.Key, edit.Object))
+			edit.Notes = append(edit.Notes, fmt.Sprintf("remove server %s (zone %s) from %s of %s", name, bare(in.Entry.Zone), edit.Key,
+				edit.Object))
 		}
 		return edit, nil
 	}
@@ -49,7 +49,7 @@ func (in Input) planOperator() (Edit, error) {
 		edit.State = Present
 		return edit, nil
 	case held != nil:
-		edit.State, edit.Why = Outdated, fmt.Sprintf("it sends %s to %s", bare(in.Entry.Zone), strings.Join(held, ", "))
+		edit.State, edit.Why = Outdated, fmt.Sprintf("the existing entry forwards %s to %s", bare(in.Entry.Zone), strings.Join(held, ", "))
 	}
 	text, err := yaml.Marshal(map[string]any{"spec": map[string]any{"servers": []operatorServer{{
 		Name: name, Zones: []string{bare(in.Entry.Zone)}, ForwardPlugin: operatorForward{Policy: "Random", Upstreams: to},

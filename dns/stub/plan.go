@@ -123,7 +123,7 @@ func (in Input) plan() (Edit, error) {
 	case Route53:
 		return in.planResolverRule(), nil
 	}
-	return Edit{}, fmt.Errorf("flavour %q of a cluster's DNS is not known", in.Flavour)
+	return Edit{}, fmt.Errorf("unknown cluster DNS flavour %q", in.Flavour)
 }
 
 // Detect tells the flavour from what is there: coredns is the ConfigMap of that name with its labels, kubeDNS tells
@@ -140,8 +140,8 @@ func Detect(coredns Config, labels map[string]string, kubeDNS bool) (Flavour, er
 	case kubeDNS:
 		return KubeDNS, nil
 	}
-	return "", errors.New("there is neither a ConfigMap coredns with a Corefile nor one called kube-dns: name another with --config-map, " +
-		"or what the DNS is with --flavour")
+	return "", errors.New("found neither ConfigMap coredns with a Corefile nor ConfigMap kube-dns: specify the ConfigMap with " +
+		"--config-map, or the type of cluster DNS with --flavour")
 }
 
 // customServers is what the Corefile of AKS imports outside of its blocks, as do those of k3s and Gardener.
@@ -161,7 +161,7 @@ func (in Input) planKey(config Config, key string, main Config) (Edit, error) {
 	edit := Edit{Object: config.Object, Key: key, Before: text, Existed: existed}
 	corefile, ok := main.Data[CorefileKey]
 	if !ok {
-		return edit, fmt.Errorf("%s holds no %s", main.Object, CorefileKey)
+		return edit, fmt.Errorf("%s contains no %s", main.Object, CorefileKey)
 	}
 	c, host, err := in.host(main.Object+" "+CorefileKey, corefile)
 	if err != nil {
@@ -188,7 +188,7 @@ func (in Input) others(edit *Edit, main *corefile, h Host) error {
 	if in.Flavour == AKS {
 		where := in.Main.Object + " " + CorefileKey
 		if !imported {
-			return fmt.Errorf("%s does not import %s, so the entry would have no effect: remove --flavour", where, customServers)
+			return fmt.Errorf("%s does not import %s, so the stub entry would have no effect: omit --flavour", where, customServers)
 		}
 		_, err := main.conflicts(where, in.Entry, nil, h.Port)
 		problems = errors.Join(err, main.openEnded(where))
@@ -275,9 +275,9 @@ func stateOf(own *fragment, body string) (State, string) {
 	case own.edited != "":
 		return Edited, own.edited
 	case own.bare:
-		return Outdated, "its marks are gone, as after a `kubeadm upgrade` that migrated the Corefile"
+		return Outdated, "the marker comments of the stub entry are missing, which happens when `kubeadm upgrade` migrates the Corefile"
 	case strings.ReplaceAll(own.body, "\r\n", "\n") != body:
-		return Outdated, "quorate wrote it for an earlier state of the topology or the record"
+		return Outdated, "the stub entry was generated from an earlier version of the topology or the state ConfigMap"
 	}
 	return Present, ""
 }
@@ -286,14 +286,14 @@ func stateOf(own *fragment, body string) (State, string) {
 func (in Input) check(where, after, body string) error {
 	c, err := parseIn(where, after)
 	if err != nil {
-		return fmt.Errorf("what would be written cannot be read: %w", err)
+		return fmt.Errorf("the generated configuration cannot be parsed: %w", err)
 	}
 	own, err := c.find(in.Entry.Deployment)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: quorate could not find its own entry again in what it would write: %w", where, err)
+		return fmt.Errorf("%s: verification failed: the stub entry was not found in the generated configuration: %w", where, err)
 	case own == nil, own.edited != "", strings.ReplaceAll(own.body, "\r\n", "\n") != body:
-		return fmt.Errorf("%s: quorate could not find its own entry again in what it would write", where)
+		return fmt.Errorf("%s: verification failed: the stub entry was not found in the generated configuration", where)
 	}
 	return nil
 }

@@ -50,8 +50,8 @@ func (s Surroundings) CloudDNS() bool {
 // Program is what answers the pods, for people.
 func (s Surroundings) Program(f Flavour) string {
 	name := map[Flavour]string{
-		Corefile: "CoreDNS", AKS: "CoreDNS with the ConfigMap coredns-custom", EKS: "CoreDNS as an add-on of EKS", KubeDNS: "kube-dns",
-		DNSOperator: "CoreDNS of OpenShift's DNS operator", CloudDNS: "Cloud DNS for GKE",
+		Corefile: "CoreDNS", AKS: "CoreDNS with the ConfigMap coredns-custom", EKS: "CoreDNS as an EKS add-on", KubeDNS: "kube-dns",
+		DNSOperator: "CoreDNS managed by the OpenShift DNS operator", CloudDNS: "Cloud DNS for GKE",
 		Route53: "node-local CoreDNS of EKS Auto Mode, which forwards to Route 53 Resolver",
 	}[f]
 	switch {
@@ -70,28 +70,28 @@ func (s Surroundings) Program(f Flavour) string {
 func (s Surroundings) notes(f Flavour, e Entry) []string {
 	var out []string
 	if f == KubeDNS && s.HasCache() {
-		out = append(out, "NodeLocal DNSCache reads these stub domains as well, and needs no entry of its own")
+		out = append(out, "NodeLocal DNSCache also reads these stub domains and needs no separate entry")
 	}
 	if f == KubeDNS && s.GKE {
-		uses := "if this cluster uses Cloud DNS, that"
+		uses := "if this cluster uses Cloud DNS, Cloud DNS"
 		if s.CloudDNS() {
 			uses = "this cluster uses Cloud DNS, which"
 		}
-		out = append(out, uses+" makes a forwarding zone of the entry: "+forwardingNeeds)
+		out = append(out, uses+" converts the stub entry into a forwarding zone: "+forwardingNeeds)
 	}
 	if s.EKSAutoMode && f != Route53 {
 		out = append(out, "pods on EKS Auto Mode nodes do not use this entry; omit --flavour to print a Route 53 Resolver rule instead")
 	}
 	if s.LocalDNS {
-		out = append(out, "AKS LocalDNS on the nodes asks CoreDNS, but by default it gives an old answer once more after a pod has moved: "+
-			"add this to kubeDNSOverrides of its configuration: "+localDNSBlock(e))
+		out = append(out, "AKS LocalDNS forwards to CoreDNS, but by default serves a stale address once more after a pod is "+
+			"rescheduled: add this to kubeDNSOverrides in the LocalDNS configuration: "+localDNSBlock(e))
 	}
 	return out
 }
 
 // forwardingNeeds are what a forwarding zone of Cloud DNS takes (cloud.google.com, "Cloud DNS zones overview", forwarding targets).
-const forwardingNeeds = "Cloud DNS asks from 35.199.192.0/19, and at port 53 only; it does not reach the cluster IP of a Service, but " +
-	"that of an internal load balancer"
+const forwardingNeeds = "Cloud DNS sends queries from 35.199.192.0/19, to port 53 only; it can reach an internal load balancer, but not " +
+	"a ClusterIP"
 
 // localDNSBlock is the server block of LocalDNS for the entry's zone (learn.microsoft.com, "Configure LocalDNS in Azure Kubernetes
 // Service"). Stale answers are given only where CoreDNS does not answer.
@@ -137,11 +137,11 @@ func (in Input) planForwardingZone() (Edit, error) {
 
 func forwardingTargets(e Entry) (string, error) {
 	if len(e.Domains) != 1 || len(e.Domains[0].To) == 0 {
-		return "", errors.New("this cluster cannot be chained with others, since Cloud DNS cannot rewrite names: send the zone to an " +
-			"authority instead")
+		return "", errors.New("--chain does not work here, because Cloud DNS cannot rewrite names: forward the zone to an authoritative " +
+			"DNS server instead")
 	}
 	if i := slices.IndexFunc(e.Domains[0].To, func(to netip.AddrPort) bool { return to.Port() != dnsPort }); i >= 0 {
-		return "", fmt.Errorf("name server %s cannot be used, since Cloud DNS asks at port %d only: let it answer there",
+		return "", fmt.Errorf("cannot use DNS server %s, because Cloud DNS only forwards to port %d: expose the server on that port",
 			e.Domains[0].To[i], dnsPort)
 	}
 	return strings.ReplaceAll(servers(e.Domains[0].To), " ", ","), nil
@@ -160,7 +160,7 @@ func PlanCache(in Input) (edit Edit, needed bool, err error) {
 	}
 	own, err := cache.find(in.Entry.Deployment)
 	if err == nil && own == nil && cache.passesOn(domain) {
-		return Edit{Notes: []string{"NodeLocal DNSCache asks CoreDNS for all names, and needs no entry of its own"}}, false, nil
+		return Edit{Notes: []string{"NodeLocal DNSCache forwards all queries to CoreDNS and needs no separate entry"}}, false, nil
 	}
 	in.Flavour, in.Main, in.Custom, in.Around = Corefile, in.Around.Cache, Config{}, Surroundings{}
 	edit, err = Plan(in)

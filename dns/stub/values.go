@@ -26,7 +26,7 @@ func (in Input) planValues() (Edit, error) {
 	if !given {
 		live, known := in.Main.Data[CorefileKey]
 		if !known {
-			return edit, fmt.Errorf("%s hold no %s, and the live Corefile is not known: give it with --corefile", in.Main.Object,
+			return edit, fmt.Errorf("%s contain no %s, and the live Corefile is not available: pass it with --corefile", in.Main.Object,
 				corefileValue)
 		}
 		corefile = live
@@ -38,8 +38,8 @@ func (in Input) planValues() (Edit, error) {
 	}
 	after, err := in.planText(&edit, where, corefile, host)
 	if in.Remove && given && after != corefile {
-		edit.Notes = append(edit.Notes, fmt.Sprintf("the values keep %s: where they had none before the entry, take the key out, so that "+
-			"the add-on writes its own again", corefileValue))
+		edit.Notes = append(edit.Notes, fmt.Sprintf("the add-on values still contain %s: if that key was only added for the stub entry, "+
+			"remove it so that the add-on manages the Corefile again", corefileValue))
 	}
 	if err != nil || after == corefile && (given || in.Remove || !existed) || edit.Refusal != nil {
 		return edit, err
@@ -58,7 +58,7 @@ func corefileOf(text string) (corefile string, given bool, err error) {
 	value, given := values[corefileValue]
 	corefile, isText := value.(string)
 	if given && !isText {
-		return "", false, fmt.Errorf("%s is not text", corefileValue)
+		return "", false, fmt.Errorf("%s is not a string", corefileValue)
 	}
 	return corefile, given, nil
 }
@@ -66,7 +66,7 @@ func corefileOf(text string) (corefile string, given bool, err error) {
 func valuesOf(text string) (map[string]any, error) {
 	var values map[string]any
 	if err := yaml.Unmarshal([]byte(text), &values); err != nil { // JSON is YAML
-		return nil, fmt.Errorf("no configuration values in JSON or YAML: %w", explainYAML(err, text))
+		return nil, fmt.Errorf("the configuration values are not valid JSON or YAML: %w", explainYAML(err, text))
 	}
 	return values, nil
 }
@@ -95,14 +95,14 @@ func withCorefile(text, corefile string) (string, error) {
 	}
 	after, err := valuesOf(out)
 	if err != nil {
-		return "", fmt.Errorf("what would be written cannot be read: %w", err)
+		return "", fmt.Errorf("the generated configuration cannot be parsed: %w", err)
 	}
 	got := after[corefileValue]
 	delete(before, corefileValue)
 	delete(after, corefileValue)
 	if got != corefile || len(before)+len(after) > 0 && !reflect.DeepEqual(before, after) ||
 		!slices.Equal(commentsOf(text), commentsOf(out)) {
-		return "", errors.New("the corefile cannot be set in these values without a change of something else: write them as JSON")
+		return "", errors.New("cannot set corefile in these values without changing other content: convert the values to JSON")
 	}
 	return out, nil
 }

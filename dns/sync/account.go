@@ -23,13 +23,13 @@ func (k *worker) note(p ZonePlan, fresh bool, withheld int) {
 	for _, o := range p.Obstacles {
 		key := "obstacle " + o.Name + " " + o.Why
 		holds[key] = true
-		k.logOnce(p.Zone, key, func() { log.Warn("a name cannot be published", "name", o.Name, "why", o.Why) })
+		k.logOnce(p.Zone, key, func() { log.Warn("cannot publish DNS name", "name", o.Name, "why", o.Why) })
 	}
 	var drift uint64
 	if fresh {
 		drift = k.noteEdits(log, p)
 		if p.Blind != "" {
-			k.logOnce(p.Zone, "blind", func() { log.Warn("the zone cannot be seen whole", "why", p.Blind) })
+			k.logOnce(p.Zone, "blind", func() { log.Warn("cannot read the full DNS zone", "why", p.Blind) })
 		}
 		holds["blind"] = p.Blind != ""
 	} else {
@@ -64,11 +64,11 @@ func (k *worker) noteEdits(log *slog.Logger, p ZonePlan) (fresh uint64) {
 		if known && before.Stays == e.Stays {
 			continue
 		}
-		end := "quorate corrects it"
+		end := "reverting the change"
 		if e.Stays {
-			end = "quorate leaves it so for now"
+			end = "leaving it unchanged for now"
 		}
-		log.Warn("someone else has changed a name after quorate wrote it; "+end, "name", e.Name, "found", values(e.Found))
+		log.Warn("DNS record was modified outside quorate; "+end, "name", e.Name, "found", values(e.Found))
 	}
 	k.edits[p.Zone] = edits
 	return fresh
@@ -97,7 +97,7 @@ func (k *worker) count(plans []ZonePlan, results map[string]*zoneResult) error {
 		s.Conflicts += r.conflicts
 		if len(r.written) > 0 {
 			s.LastWritten = now
-			k.w.c.Log.Info("zone changed", "zone", p.Zone, "server", p.Server, "sets", len(r.written))
+			k.w.c.Log.Info("DNS zone updated", "zone", p.Zone, "server", p.Server, "sets", len(r.written))
 		}
 		if err := r.err(); err != nil {
 			errs = append(errs, err)
@@ -130,10 +130,10 @@ func (k *worker) logOutcome(err error) {
 		return
 	}
 	if err != nil {
-		k.w.c.Log.Warn("the server's zones are not all right; it is tried again", "server", k.target.Server, "error", err)
+		k.w.c.Log.Warn("failed to sync zones on DNS server; retrying", "server", k.target.Server, "error", err)
 	} else {
 		// As loud as the failure: who read of that must not be left with it.
-		k.w.c.Log.Warn("the server's zones are right again", "server", k.target.Server)
+		k.w.c.Log.Warn("zones on DNS server are in sync again", "server", k.target.Server)
 	}
 	k.failure = text
 }

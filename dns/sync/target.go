@@ -71,7 +71,7 @@ func Read(ctx context.Context, t Target, w dns.Wanted) Reading {
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				r.blocked[zone] = fmt.Errorf("read zone %s at %s: %w", zone, t.Server, err)
+				r.blocked[zone] = fmt.Errorf("read zone %s from DNS server %s: %w", zone, t.Server, err)
 				return
 			}
 			r.held[zone] = actual
@@ -136,7 +136,7 @@ func (r Reading) planZone(zone string, w dns.Wanted, o dns.Options) ZonePlan {
 	actual := r.held[zone]
 	p := ZonePlan{Server: r.target.Server, Zone: zone, Serial: actual.Serial, Blind: actual.Blind}
 	if p.Reconciliation, p.Err = dns.Reconcile(w, actual, o); p.Err != nil {
-		p.Err = fmt.Errorf("zone %s at %s: %w", zone, r.target.Server, p.Err)
+		p.Err = fmt.Errorf("zone %s on DNS server %s: %w", zone, r.target.Server, p.Err)
 	}
 	return p
 }
@@ -197,12 +197,12 @@ func applyZone(ctx context.Context, t Target, zone string, sets []dns.ChangeSet)
 	}
 	results, err := t.Provider.Apply(ctx, zone, sets)
 	if err == nil && len(results) != len(sets) {
-		err = fmt.Errorf("%d results for %d names", len(results), len(sets))
+		err = fmt.Errorf("the DNS provider returned %d results for %d names", len(results), len(sets))
 	}
 	for i := range out {
 		switch {
 		case err != nil:
-			out[i].Err, out[i].ofZone = fmt.Errorf("change zone %s at %s: %w", zone, t.Server, err), true
+			out[i].Err, out[i].ofZone = fmt.Errorf("update zone %s on DNS server %s: %w", zone, t.Server, err), true
 		default:
 			out[i].Err = results[i].Err
 		}

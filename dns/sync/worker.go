@@ -182,7 +182,8 @@ func (k *worker) withhold(zone string, w dns.Wanted, refused error) (ZonePlan, i
 	p.Sets = slices.DeleteFunc(p.Sets, deletes)
 	withheld := planned - len(p.Sets)
 	k.logOnce(zone, "withheld", func() {
-		k.w.c.Log.Warn("names are not deleted: too many at once", "zone", zone, "server", k.target.Server, "names", withheld, "error",
+		k.w.c.Log.Warn("skipping deletion of DNS names: the deletion limit is exceeded", "zone", zone, "server", k.target.Server,
+			"names", withheld, "error",
 			refused)
 	})
 	return p, withheld

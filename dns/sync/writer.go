@@ -73,7 +73,7 @@ type Writer struct {
 // New checks the configuration; nothing is asked yet.
 func New(c Config) (*Writer, error) {
 	if c.Source == nil || len(c.Targets) == 0 || c.Now == nil || c.Random == nil {
-		return nil, errors.New("a writer needs a source, a target, a clock and randomness")
+		return nil, errors.New("a DNS writer requires a source, a target, a clock and a random number generator")
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -89,7 +89,7 @@ func New(c Config) (*Writer, error) {
 	w := &Writer{c: c}
 	for _, t := range c.Targets {
 		if t.Provider == nil || t.Server == "" || strings.Trim(t.Zone, ".") == "" {
-			return nil, fmt.Errorf("server %q, zone %q: a target needs both, and a provider", t.Server, t.Zone)
+			return nil, fmt.Errorf("DNS server %q, zone %q: a target requires a server, a zone and a provider", t.Server, t.Zone)
 		}
 		w.workers = append(w.workers, newWorker(w, t))
 	}
@@ -120,7 +120,8 @@ func (w *Writer) setLeading(leads bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.c.Elector != nil && w.leading != leads {
-		w.c.Log.Info(map[bool]string{true: "this process writes from now on", false: "this process no longer writes"}[leads])
+		w.c.Log.Info(map[bool]string{true: "this process is now the active DNS writer", false: "this process is no longer the active " +
+			"DNS writer"}[leads])
 	}
 	w.leading = leads
 }
@@ -140,7 +141,7 @@ func (w *Writer) unready(err error) {
 	defer w.mu.Unlock()
 	if w.told != err.Error() {
 		w.told = err.Error()
-		w.c.Log.Warn("nothing is written yet", "error", err)
+		w.c.Log.Warn("no DNS records have been published yet", "error", err)
 	}
 }
 

@@ -72,9 +72,10 @@ type Ambiguous struct{ Sets []string }
 // Error lists the candidates.
 func (a *Ambiguous) Error() string {
 	if len(a.Sets) == 0 {
-		return "none of these namespaces has a StatefulSet: name the right ones with --namespace"
+		return "no StatefulSet found in these namespaces: select the database's namespaces with --namespace"
 	}
-	return "it is not clear which StatefulSet is the database; name it with --statefulset, once for each: " + strings.Join(a.Sets, ", ")
+	return "cannot determine which StatefulSet is the database; select it with --statefulset (repeatable). Candidates: " +
+		strings.Join(a.Sets, ", ")
 }
 
 // Unfit has the problems that have to be fixed before the database can be taken over, each with advice.
@@ -159,7 +160,7 @@ func chooseSets(clusters []Cluster, wanted []string) ([]string, error) {
 	var problems *multierror.Error
 	for _, name := range wanted {
 		if !slices.Contains(existing, name) {
-			problems = multierror.Append(problems, fmt.Errorf("there is no StatefulSet %s in these namespaces, only: %s", name,
+			problems = multierror.Append(problems, fmt.Errorf("StatefulSet %s not found in these namespaces; available: %s", name,
 				strings.Join(existing, ", ")))
 		}
 	}

@@ -108,7 +108,7 @@ func (w *writer) patch(cluster string, object map[string]any, operations []opera
 		target["group"], target["version"] = group, version
 	}
 	file := "patch-" + strings.ToLower(text(object, "kind")) + "-" + nameOf(object) + ".yaml"
-	w.yaml(path.Join("base/clusters", cluster, file), "# How this "+text(object, "kind")+" differs in cluster "+cluster+".\n", operations)
+	w.yaml(path.Join("base/clusters", cluster, file), "# Overrides for this "+text(object, "kind")+" in cluster "+cluster+".\n", operations)
 	own := w.component(cluster)
 	own.patches = append(own.patches, map[string]any{"path": file, "target": target})
 }
@@ -119,11 +119,11 @@ func (w *writer) add(dir, name string, object map[string]any) {
 
 func (w *writer) kustomization(dir, kind string, resources []string, patches []map[string]any) {
 	version := "kustomize.config.k8s.io/v1beta1"
-	head := "# The database as it was found running, without what API servers fill in. The overlays of `quorate render` add\n# " +
-		"namespace, replicas and image.\n"
+	head := "# Manifests exported from the running database, without server-populated fields. The overlays from `quorate render`\n" +
+		"# set the namespace, replicas and image.\n"
 	if kind == "Component" {
 		version = "kustomize.config.k8s.io/v1alpha1"
-		head = "# What cluster " + path.Base(dir) + " has for itself: its overlay adds this to the base.\n"
+		head = "# Resources and patches specific to cluster " + path.Base(dir) + ". Its overlay applies them on top of the base.\n"
 	}
 	k := map[string]any{"apiVersion": version, "kind": kind}
 	if len(resources) > 0 {

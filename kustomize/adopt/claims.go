@@ -67,7 +67,7 @@ func (w *way) removeBindings(c *collected, set map[string]any, claim claimTempla
 	for _, key := range []string{"dataSource", "dataSourceRef"} {
 		remove("/spec", claim.spec, key, key+" "+regions.InLine(text(claim.spec, key, "kind")+"/"+text(claim.spec, key, "name")))
 	}
-	remove("/spec", claim.spec, "selector", "a selector for PVs")
+	remove("/spec", claim.spec, "selector", "a PV selector")
 	remove("/spec", claim.spec, "volumeName", "volumeName "+regions.InLine(text(claim.spec, "volumeName")))
 	for _, key := range []string{
 		"volume.alpha.kubernetes.io/storage-class", "volume.beta.kubernetes.io/storage-provisioner",
@@ -100,7 +100,7 @@ func (w *way) chooseStorageClass(c *collected, set map[string]any, claim claimTe
 			"StorageClass in the new clusters", claim.name, SpreadFile)
 	}
 	if available := w.availableStorageClass(c, claim, class); available != class {
-		class, why = available, "The cluster has no StorageClass "+class+"; this is its default one."
+		class, why = available, "The cluster has no StorageClass "+class+", so its default StorageClass is used."
 	}
 	switch {
 	case class == "":
@@ -124,11 +124,11 @@ func (w *way) availableStorageClass(c *collected, claim claimTemplate, wanted st
 		}
 	case slices.ContainsFunc(classes, func(s regions.StorageClass) bool { return s.Name == wanted }):
 	case usual < 0:
-		w.note("%s has no StorageClass for volume %s, and no default one: make one first, or name another by a patch in %s", c.Name,
-			claim.name, SpreadFile)
+		w.note("%s has neither the StorageClass of volume %s nor a default StorageClass: create one first, or select another with a "+
+			"patch in %s", c.Name, claim.name, SpreadFile)
 	case wanted != "":
-		w.note("%s has no StorageClass %s, so %s gives it its default one, %s: check that these disks suit the database", c.Name, wanted,
-			SpreadFile, classes[usual].Name)
+		w.note("%s has no StorageClass %s, so %s uses its default StorageClass, %s: check that it is suitable for the database", c.Name,
+			wanted, SpreadFile, classes[usual].Name)
 		return classes[usual].Name
 	}
 	return wanted

@@ -132,31 +132,31 @@ func (f *collected) note(needed references) {
 		f.notes = append(f.notes, fmt.Sprintf(format, args...))
 	}
 	if len(needed.secrets) > 0 {
-		add("the pods use Secrets (%s): the base names them, but they are neither read nor copied, and quorate does not manage them",
+		add("the pods use Secrets (%s): the base references them, but quorate does not read, copy or manage them",
 			strings.Join(needed.secrets, ", "))
 	}
 	for _, set := range f.sets {
 		if by := regions.MarkedBy(fields(set, "metadata", "labels"), fields(set, "metadata", "annotations")); by != "" {
-			add("StatefulSet %s is managed by %s, which may undo what quorate does, even during an update: remove it there before the "+
-				"first change, without deleting it in the cluster", nameOf(set), by)
+			add("StatefulSet %s is managed by %s, which may revert quorate's changes, even during a rolling update: before the first "+
+				"change, remove the StatefulSet from %s without deleting it from the cluster", nameOf(set), by, by)
 		}
 		if release := text(set, "metadata", "annotations", "meta.helm.sh/release-name"); release != "" {
-			add("StatefulSet %s belongs to Helm's release %s: do not upgrade or uninstall this release any more", nameOf(set), release)
+			add("StatefulSet %s belongs to Helm release %s: do not upgrade or uninstall this release after adoption", nameOf(set), release)
 		}
 		if names := passwords(set); len(names) > 0 {
-			add("StatefulSet %s seems to have passwords written in it (%s), and the base repeats them: let nobody else read the base, or "+
-				"first move them into a Secret", nameOf(set), strings.Join(names, ", "))
+			add("StatefulSet %s appears to contain plaintext passwords (%s), which are copied into the base: restrict access to the "+
+				"base, or move them into a Secret first", nameOf(set), strings.Join(names, ", "))
 		}
 		want, ready := number(set, 1, "spec", "replicas"), number(set, 0, "status", "readyReplicas")
 		if ready < want {
-			add("only %d of %d replicas of StatefulSet %s are ready: the others count as down, and are repaired before anything is updated",
-				ready, want, nameOf(set))
+			add("only %d of %d replicas of StatefulSet %s are ready: the others count as unavailable and are repaired before any "+
+				"update", ready, want, nameOf(set))
 		}
 		for _, h := range ofKind(f.Objects, "HorizontalPodAutoscaler") {
 			if regions.IsKind(fields(h, "spec", "scaleTargetRef"), "StatefulSet") &&
 				text(h, "spec", "scaleTargetRef", "name") == nameOf(set) {
-				add("HorizontalPodAutoscaler %s scales StatefulSet %s, and would remove replicas without regard to the quorum: delete it "+
-					"before the first change", nameOf(h), nameOf(set))
+				add("HorizontalPodAutoscaler %s scales StatefulSet %s and could remove replicas without checking the quorum: delete the "+
+					"autoscaler before the first change", nameOf(h), nameOf(set))
 			}
 		}
 	}

@@ -43,21 +43,20 @@ func recognise(clusters []collected, sets []string, o Options) database {
 		}
 	}
 	db.readImage(containers, images)
-	const unchecked = ", so profile generic is written: quorate then checks neither its health nor its ID"
+	const unchecked = "; falling back to profile generic, which checks neither database health nor the database ID"
 	how := starts[0]
 	if db.model == "" && same(models(starts)) {
 		db.model = how.model
 	}
 	switch {
 	case how == (start{}):
-		db.unknown = "quorate does not know this database"
-		db.notes = append(db.notes, db.unknown+": an update only waits for ready pods and for the pauses between them, and no database ID "+
-			"is recorded")
+		db.unknown = "no built-in profile matches this database"
+		db.notes = append(db.notes, db.unknown+": updates only wait for pod readiness and the soak time, and no database ID is recorded")
 		return db
 	case len(sets) > 1 || !same(starts) || db.container == "":
-		db.unknown = "this is " + how.title + ", but it is not started in the same way everywhere"
+		db.unknown = "detected " + how.title + ", but its startup configuration differs between clusters or StatefulSets"
 	case how.why != "" || o.Unasked != "":
-		db.unknown = "this is " + how.title + ", but " + cmp.Or(how.why, o.Unasked)
+		db.unknown = "detected " + how.title + ", but " + cmp.Or(how.why, o.Unasked)
 	default:
 		db.profile, db.advertised, db.certificates = how.profile, how.advertised, how.certificates
 		db.files = how.files
@@ -75,13 +74,13 @@ func (db *database) readImage(containers, images []string) {
 	}
 	switch {
 	case db.container == "":
-		db.notes = append(db.notes, "the database's container has another name in some clusters or StatefulSets, so spec.image is not "+
-			"written: change images in the base")
+		db.notes = append(db.notes, "the name of the database container differs between clusters or StatefulSets, so spec.image is not "+
+			"set: change images in the base")
 	case same(images):
 		db.image = images[0]
 	default:
-		db.notes = append(db.notes, "the clusters or StatefulSets run different images, or pull them from different registries, so "+
-			"spec.image is not written: change images in the base")
+		db.notes = append(db.notes, "the clusters or StatefulSets use different images or registries, so spec.image is not set: change "+
+			"images in the base")
 	}
 }
 

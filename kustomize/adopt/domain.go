@@ -47,7 +47,7 @@ func (db *database) settleDomain(clusters []collected) {
 		db.advertised = strings.ReplaceAll(db.advertised, "{domain}", domains[0])
 	}
 	if slices.ContainsFunc(clusters, func(c collected) bool { return c.domainGuessed }) {
-		db.notes = append(db.notes, "the configuration of the clusters' DNS could not be read, so they are taken to call themselves "+
-			regions.ClusterDomain+"; if one has another domain, correct advertised in topology.yaml")
+		db.notes = append(db.notes, "could not read the cluster DNS configuration, so the cluster domain is assumed to be "+
+			regions.ClusterDomain+"; if a cluster uses another domain, correct spec.advertised in topology.yaml")
 	}
 }

@@ -31,9 +31,9 @@ func (w *way) checkPolicies() {
 				}
 				ranges, _ := other.Offers.Pods.Ranges(nil)
 				if closed := w.closed(rules, other.Offers.Pods.Used().Ranges); len(closed) > 0 {
-					w.refuse(c.Name, "NetworkPolicy %s shuts out the pods of %s: add a rule for %s with an ipBlock of %s, at port %s",
-						strings.Join(names, ", "), other.Name, strings.ToLower(string(direction)),
-						cmp.Or(joined(ranges), "their addresses"), strings.Join(closed, " and "))
+					w.refuse(c.Name, "NetworkPolicy %s blocks traffic with the pods of %s: add an %s rule with an ipBlock for %s on "+
+						"port %s", strings.Join(names, ", "), other.Name, strings.ToLower(string(direction)), cmp.Or(joined(ranges),
+						"their pod CIDRs"), strings.Join(closed, " and "))
 				}
 			}
 		}

@@ -22,8 +22,8 @@ func problemsOf(clusters []Cluster, sets []string) error {
 			}
 		}
 		if found == 0 {
-			problems = multierror.Append(problems, fmt.Errorf("%s: namespace %s has none of the StatefulSets to adopt: leave this "+
-				"cluster out, or name the right namespace with --namespace %s=…", c.Name, c.Namespace, c.Name))
+			problems = multierror.Append(problems, fmt.Errorf("%s: namespace %s contains none of the StatefulSets to adopt: omit this "+
+				"cluster, or select the correct namespace with --namespace %s=…", c.Name, c.Namespace, c.Name))
 		}
 	}
 	if problems == nil {
@@ -37,29 +37,30 @@ func setProblems(c Cluster, set map[string]any) []error {
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	replicas := number(set, 1, "spec", "replicas")
 	if text(set, "spec", "updateStrategy", "type") == "OnDelete" {
-		add(`has updateStrategy OnDelete, with which its replicas cannot be updated one at a time; change it together with a partition that holds every pod: kubectl --context %s -n %s patch statefulset %s --type merge -p '{"spec":{"updateStrategy":{"type":"RollingUpdate","rollingUpdate":{"partition":%d}}}}'`,
-			c.Context, c.Namespace, nameOf(set), replicas)
+		add("has updateStrategy OnDelete, but quorate needs RollingUpdate to update one replica at a time; switch to it with a "+
+			"partition that prevents pod restarts: kubectl --context %s -n %s patch statefulset %s --type merge -p "+
+			"'{\"spec\":{\"updateStrategy\":{\"type\":\"RollingUpdate\",\"rollingUpdate\":{\"partition\":%d}}}}'", c.Context,
+			c.Namespace, nameOf(set), replicas)
 	}
 	current, update := text(set, "status", "currentRevision"), text(set, "status", "updateRevision")
 	switch {
 	case number(set, 0, "status", "observedGeneration") < number(set, 0, "metadata", "generation"):
-		add("was changed a moment ago, and its controller has not processed the change yet: run the same command again")
+		add("was just modified, and its controller has not observed the change yet: re-run the command")
 	case replicas > 0 && current != update:
-		add("is in the middle of an update (revision %s → %s), and quorate cannot tell whether it still makes progress; finish it, or "+
-			"put the former template back, wait until every pod runs it, and then adopt: kubectl --context %s -n %s rollout status "+
-			"statefulset %s",
-			current, update, c.Context, c.Namespace, nameOf(set))
+		add("has a rolling update in progress (revision %s → %s), which may be stalled; finish or roll back the update, and wait until "+
+			"all pods run the same revision before adopting: kubectl --context %s -n %s rollout status statefulset %s", current, update,
+			c.Context, c.Namespace, nameOf(set))
 	}
 	if start := number(set, 0, "spec", "ordinals", "start"); start != 0 {
-		add("numbers its replicas from %d (spec.ordinals.start), but quorate counts from 0: it cannot be adopted", start)
+		add("cannot be adopted: its ordinals start at %d (spec.ordinals.start), but quorate requires them to start at 0", start)
 	}
 	if text(set, "spec", "serviceName") == "" {
-		add("has no governing Service (spec.serviceName), from which quorate reads the addresses of its replicas; it cannot be added " +
-			"later, so this StatefulSet cannot be adopted")
+		add("cannot be adopted: it has no governing Service (spec.serviceName, an immutable field), which quorate needs to discover pod " +
+			"addresses")
 	}
 	for _, owner := range owners(set) {
-		add("belongs to %s, whose controller would undo what quorate does: make the controller give it up first, or keep using the "+
-			"controller instead of quorate", owner)
+		add("is owned by %s, whose controller would revert quorate's changes: release the StatefulSet from that controller first, or "+
+			"keep using the controller instead of quorate", owner)
 	}
 	return errs
 }

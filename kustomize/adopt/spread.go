@@ -54,8 +54,8 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 		}
 	}
 	if db.profile == "generic" {
-		return Result{}, &Unfit{multierror.Append(w.problems, errors.New(regions.OneLine(db.unknown)+"; with profile generic quorate "+
-			"cannot tell whether a replica has joined, so omit --into, or adopt it with its own profile first"))}
+		return Result{}, &Unfit{multierror.Append(w.problems, errors.New(regions.OneLine(db.unknown)+"; profile generic cannot verify "+
+			"that a new replica has joined, so omit --into, or first adopt the database with a database-specific profile"))}
 	}
 	for _, c := range o.Into {
 		c.Domain = cmp.Or(c.Domain, regions.ClusterDomain)
@@ -75,8 +75,8 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 		return Result{}, err
 	}
 	if failure != regions.FailureRegion {
-		w.note("the layout of %s does not survive the loss of a region: that takes three regions, none of which has half of the "+
-			"replicas (--into, --replicas)", SpreadFile)
+		w.note("the layout in %s does not tolerate the loss of a region: that requires at least three regions, each with fewer than "+
+			"half of the replicas (see --into and --replicas)", SpreadFile)
 	}
 	for i, c := range old {
 		if w.clusters[i].sizes[w.set] < c.sizes[w.set] {
@@ -142,8 +142,8 @@ func (w *way) change() startup.Change {
 		if i == 0 {
 			first = change
 		} else if !reflect.DeepEqual(first, change) {
-			w.refuse(c.Name, "the database's command differs from that in %s in more than names, seeds and place, and one component "+
-				"has to suit all: move what differs into variables", w.clusters[0].Name)
+			w.refuse(c.Name, "the database command differs from the command in %s in more than host names, join addresses and locality, "+
+				"but all clusters share one kustomize component: move the differences into environment variables", w.clusters[0].Name)
 		}
 	}
 	return first
@@ -172,11 +172,11 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 		switch key, value, _ := strings.Cut(tier, "="); {
 		case key == "region" && value == c.Region:
 		case key == "region" && !strings.ContainsAny(value, "$`"):
-			w.refuse(c.Name, "the replicas say %s, and the database's rules may name that: call the region so, with --cluster "+
-				"%s=%s@%s", tier, c.Name, c.Context, value)
+			w.refuse(c.Name, "the replicas have locality %s, which the database's placement rules may reference: use the same region "+
+				"name, with --cluster %s=%s@%s", tier, c.Name, c.Context, value)
 		default:
-			w.note("%s: %s becomes region=%s, without %s: first take that out of the database's rules that name it; for a tier of zones, "+
-				"write locality: {zone: podLabel} in %s", c.Name, flag, c.Region, tier, SpreadFile)
+			w.note("%s: %s changes to region=%s and loses the tier %s: first remove that tier from the database's placement rules; to "+
+				"keep an availability zone tier, set locality: {zone: podLabel} in %s", c.Name, flag, c.Region, tier, SpreadFile)
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (w *way) component(change startup.Change) (map[string][]byte, error) {
 		"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"name": w.set},
 		"spec": map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{container}}}},
 	})
-	out.yaml(componentDir+"/kustomization.yaml", "# What "+SpreadFile+" changes in the base, in every cluster.\n", map[string]any{
+	out.yaml(componentDir+"/kustomization.yaml", "# Changes that "+SpreadFile+" applies to the base in every cluster.\n", map[string]any{
 		"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component", "patches": []any{map[string]any{"path": "statefulset.yaml"}},
 	})
 	return out.files, out.err
@@ -212,19 +212,19 @@ func (w *way) component(change startup.Change) (map[string][]byte, error) {
 
 // explain returns the comment of the patch.
 func (w *way) explain(change startup.Change) string {
-	text := "# With spread, the overlay of each cluster sets variables with a replica's name in the zone, and with where it finds the " +
-		"others.\n"
+	text := "# With spec.spread, each overlay sets environment variables for the replica's cross-cluster DNS name and its join addresses.\n"
 	if change.Command != nil || change.Args != nil {
-		text += "# command, args: as in the base, without the flags that said this for one cluster. From now on, change flags here.\n"
+		text += "# command, args: copied from the base, without the single-cluster name and join flags. From now on, edit flags here.\n"
 	}
 	if len(w.db.facts().Running.Spread.With) > 0 {
-		text += "# $(QUORATE_…): these variables, which Kubernetes fills in.\n"
+		text += "# $(QUORATE_…): references to those environment variables, expanded by Kubernetes.\n"
 	}
 	if len(change.Removed) > 0 {
-		text += "# $patch: delete: variables of the base that said this for one cluster.\n"
+		text += "# $patch: delete: removes the base's single-cluster name and join variables.\n"
 	}
 	if len(change.Added) > 0 {
-		text += "# Variables with a value: settings that suit the round trips between regions; an empty one hides that of a ConfigMap.\n"
+		text += "# Variables with a value: tuning for cross-region latency. An empty value overrides a variable imported from a " +
+			"ConfigMap.\n"
 	}
 	return text
 }

@@ -70,35 +70,34 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 		return how
 	}
 	if !known.Topology.OwnBase {
-		return because("profile %s is for databases that quorate installs itself", known.Name)
+		return because("profile %s only supports databases that quorate installed", known.Name)
 	}
 	if len(flags.URLs) > 0 {
 		if where := changesMembers(known, c, set); where != "" {
-			return because("%s adds or removes members by itself, behind quorate's back (take that out first, in an update of its "+
-				"own)", where)
+			return because("%s adds or removes members outside of quorate's control (remove that logic first, in a separate update)", where)
 		}
 		return readURLs(how, started, c.Cluster)
 	}
 	if !line.On(flags.Insecure) {
 		how.certificates, _ = line.Value([]string{flags.Certificates})
 		if !strings.HasPrefix(how.certificates, "/") {
-			return because("its command does not say where it has its certificates (%s)", flags.Certificates)
+			return because("its command does not specify an absolute certificate directory (%s)", flags.Certificates)
 		}
 	}
 	port := strconv.Itoa(known.SeedPort)
 	for _, flag := range flags.Listens {
 		value, _ := line.Value([]string{flag})
 		if _, at := startup.CutPort(value); at != "" && at != port {
-			return because("it listens at %s, but profile %s knows only port %s", value, known.Name, port)
+			return because("it listens on %s, and profile %s only supports port %s", value, known.Name, port)
 		}
 	}
 	value, found := line.Value(flags.Advertised)
 	if !found {
-		return because("its command does not say under which name a node is known (%s)", flags.Advertised[0])
+		return because("its command does not specify an advertised host name (%s)", flags.Advertised[0])
 	}
 	host := strings.TrimSuffix(value, ":"+port)
 	if strings.ContainsAny(host, "$`() :") || !strings.Contains(host, "{pod}") {
-		return because("quorate could not read the name under which a node is known (%s)", value)
+		return because("quorate could not derive a per-pod host name from its advertised address (%s)", value)
 	}
 	how.advertised = pattern(host, c.Cluster)
 	return how

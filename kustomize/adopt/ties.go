@@ -24,21 +24,21 @@ func (w *way) checkOld() {
 		w.checkServices(c)
 		w.noteSourceBudgets(c)
 		if slices.ContainsFunc(items(w.container(c), "env"), func(e map[string]any) bool { return text(e, "name") == "QUORATE_POD" }) {
-			w.refuse(c.Name, "StatefulSet %s has its names from quorate already: go on with `quorate apply` of the topology that gave "+
-				"them, and add clusters there", w.set)
+			w.refuse(c.Name, "StatefulSet %s already uses quorate's cross-cluster DNS names: add the clusters to its existing topology "+
+				"and run `quorate apply`", w.set)
 		}
 		if ordered(set) && c.sizes[w.set] > 1 {
-			w.note("%s: podManagementPolicy OrderedReady cannot be changed there: after an outage each replica starts only once the one "+
-				"before it is ready; the new clusters get Parallel", c.Name)
+			w.note("%s: podManagementPolicy OrderedReady is immutable, so after an outage each replica in this cluster starts only when "+
+				"the previous replica is ready; the new clusters use Parallel", c.Name)
 		}
 	}
 	if !sameEverywhere(w.clusters[:w.old]) {
-		w.note("the new clusters get the base without base/clusters, so with the values of %s where all have one: give them their own by "+
-			"patches in %s", w.clusters[0].Name, SpreadFile)
+		w.note("the new clusters use the base without the per-cluster patches in base/clusters, so settings that differ between "+
+			"clusters take the values of %s: override them with patches in %s", w.clusters[0].Name, SpreadFile)
 	}
 	if w.db.certificates != "" {
-		w.note("the replicas' certificates must hold for their names in the zone too, before they restart: quorate certs check -f %s",
-			SpreadFile)
+		w.note("before the replicas restart, their certificates must also be valid for their cross-cluster DNS names; verify with: "+
+			"quorate certs check -f %s", SpreadFile)
 	}
 }
 
@@ -66,15 +66,16 @@ func (w *way) checkNeeded(c collected, needed references) {
 			live := named(c.Objects, of.kind, name)
 			switch lacks := func(other collected) bool { return named(other.objects, of.kind, name) == nil }; {
 			case len(owners(live)) > 0:
-				w.refuse(c.Name, "%s %s still belongs to %s, so the new clusters would lack it; once that has let go: "+
-					`kubectl --context %s -n %s patch %s %s --type merge -p '{"metadata":{"ownerReferences":null}}'`,
-					of.kind, name, strings.Join(owners(live), ", "), c.Context, c.Namespace, strings.ToLower(of.kind), name)
+				w.refuse(c.Name, "%s %s is still owned by %s, so it would be missing in the new clusters; once the owner no longer "+
+					"manages it, run: kubectl --context %s -n %s patch %s %s --type merge -p "+
+					"'{\"metadata\":{\"ownerReferences\":null}}'", of.kind, name, strings.Join(owners(live), ", "), c.Context,
+					c.Namespace, strings.ToLower(of.kind), name)
 			case of.kind == "Service" && !c.selects(fields(live, "spec", "selector")):
-				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods, and the zone has their addresses "+
-					"from it: make a headless one of that name, with the StatefulSet's selector", name)
+				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods, but the DNS records are built from "+
+					"its endpoints: create a headless Service with that name and the StatefulSet's selector", name)
 			case slices.ContainsFunc(w.clusters[:w.old], lacks) && name != "kube-root-ca.crt":
-				w.note("%s %s is not in the base for all clusters: the new ones need it from a component of their own in %s", of.kind, name,
-					SpreadFile)
+				w.note("%s %s is not in the base that all clusters share: add it to the new clusters with a per-cluster component in "+
+					"%s", of.kind, name, SpreadFile)
 			}
 		}
 	}
@@ -87,12 +88,13 @@ func (w *way) checkVolumes(c collected, set map[string]any) {
 		claim := text(v, "persistentVolumeClaim", "claimName")
 		lasting = lasting || claim != "" || v["hostPath"] != nil
 		if claim != "" && !slices.ContainsFunc(claims, func(t map[string]any) bool { return nameOf(t) == text(v, "name") }) {
-			w.note("the pods use the claim %s, which is not made for each of them: make one of that name in each new cluster first", claim)
+			w.note("the pods mount PVC %s, which does not come from a volumeClaimTemplate: create a PVC with that name in each new "+
+				"cluster first", claim)
 		}
 	}
 	if !lasting && len(claims) == 0 {
-		w.refuse(c.Name, "StatefulSet %s has no volume that outlives its pods, so each replica would lose its data as it restarts; "+
-			"volumeClaimTemplates cannot be added: restore a backup into a database that has them", w.set)
+		w.refuse(c.Name, "StatefulSet %s has no persistent volume, so each replica would lose its data on restart; volumeClaimTemplates "+
+			"cannot be added to an existing StatefulSet: restore a backup into a database that uses PVCs", w.set)
 		return
 	}
 	if w.skipDataVolumeChecks {
@@ -100,8 +102,8 @@ func (w *way) checkVolumes(c collected, set map[string]any) {
 	}
 	adopted := &regions.Topology{Spec: regions.Spec{Profile: w.db.profile, Container: text(w.container(c), "name")}}
 	for _, f := range manifest.NewWorkload(adopted, regions.Cluster{Namespace: c.Namespace}, set, c.Objects).DataNotOnPVC() {
-		w.refuse(c.Name, "%s. Adding regions restarts every replica, so move the data to a PVC first, or pass %s if it survives a restart",
-			f, manifest.SkipDataChecksFlag)
+		w.refuse(c.Name, "%s. Adding regions restarts every replica, so move the data to a PVC first, or pass %s if the data survives a "+
+			"restart", f, manifest.SkipDataChecksFlag)
 	}
 }
 
@@ -118,11 +120,11 @@ func (w *way) checkServices(c collected) {
 			}
 		}
 		if name := text(s, "metadata", "annotations", "external-dns.alpha.kubernetes.io/hostname"); name != "" {
-			own = append(own, "the name "+name)
+			own = append(own, "the external-dns hostname "+name)
 		}
 		if len(own) > 0 {
-			w.note("Service %s would have %s in each new cluster too: if it should not, change that by patches in %s", nameOf(s),
-				strings.Join(own, " and "), SpreadFile)
+			w.note("Service %s would also have %s in each new cluster: if that is not intended, override it with patches in %s",
+				nameOf(s), strings.Join(own, " and "), SpreadFile)
 		}
 	}
 }
@@ -135,15 +137,15 @@ func (w *way) checkNew() {
 	for i := w.old; i < len(w.clusters); i++ {
 		c := &w.clusters[i]
 		if named(c.Objects, "StatefulSet", w.set) != nil {
-			w.refuse(c.Name, "namespace %s has a StatefulSet %s already: if it belongs to this database, name the cluster with --cluster; "+
-				"if not, choose another namespace with --namespace %s=…", c.Namespace, w.set, c.Name)
+			w.refuse(c.Name, "StatefulSet %s already exists in namespace %s: if it belongs to this database, pass the cluster with "+
+				"--cluster; otherwise choose another namespace with --namespace %s=…", w.set, c.Namespace, c.Name)
 		}
 		if secrets := referencesOf(first.sets).secrets; len(secrets) > 0 {
-			w.note("%s: the pods need Secrets (%s) in namespace %s, and quorate copies none: put them there first", c.Name,
+			w.note("%s: the pods need Secrets (%s) in namespace %s, and quorate does not copy Secrets: create them first", c.Name,
 				strings.Join(secrets, ", "), c.Namespace)
 		}
 		if ordered(set) {
-			c.patch("Replicas do not wait for one another to start. This cannot be changed later.", set,
+			c.patch("Start replicas in parallel. This field is immutable.", set,
 				"/spec/podManagementPolicy", "Parallel")
 		}
 		w.bindAccounts(c)
@@ -166,10 +168,10 @@ func (w *way) checkRegions() {
 		switch other, known := first[is]; {
 		case is == "":
 		case known && other.Region != c.Region:
-			w.refuse(c.Name, "its nodes are in region %s, like those of %s, so both fail together: give them the same region", is,
-				other.Name)
+			w.refuse(c.Name, "its nodes are in the same region (%s) as the nodes of %s, so a regional outage affects both: assign both "+
+				"clusters to the same region", is, other.Name)
 		case !known && is != c.Region:
-			w.note("%s: its nodes say that they are in region %s, and you call that %s", c.Name, regions.InLine(is), c.Region)
+			w.note("%s: its nodes are labelled with region %s, but you specified region %s", c.Name, regions.InLine(is), c.Region)
 			fallthrough
 		case !known:
 			first[is] = c
@@ -192,7 +194,8 @@ func (w *way) bindAccounts(c *collected) {
 		}
 		for i, subject := range items(binding, "subjects") {
 			if text(subject, "namespace") == first.Namespace {
-				c.patch("The account is in this cluster's namespace.", binding, fmt.Sprintf("/subjects/%d/namespace", i), c.Namespace)
+				c.patch("Bind the ServiceAccount in this cluster's namespace.", binding, fmt.Sprintf("/subjects/%d/namespace", i),
+					c.Namespace)
 			}
 		}
 	}
@@ -206,7 +209,7 @@ func (w *way) checkNodes(c *collected, set map[string]any) {
 		fits, err := wanted.Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}})
 		return fits && err == nil
 	}) {
-		w.note("%s has no node that fits the pods' nodeSelector and nodeAffinity: label some first, or change these by a patch in %s",
-			c.Name, SpreadFile)
+		w.note("no node in %s matches the pods' nodeSelector and nodeAffinity: label nodes first, or override these fields with a patch "+
+			"in %s", c.Name, SpreadFile)
 	}
 }

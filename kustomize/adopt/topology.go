@@ -20,7 +20,7 @@ func writeTopology(clusters []collected, sets []string, db database, o Options) 
 	draft := topologyText(clusters, sets, db, o, name, "")
 	t, problems := regions.Parse([]byte(draft), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
-		return nil, "", fmt.Errorf("no valid topology can be made from what was found: %w", errs)
+		return nil, "", fmt.Errorf("cannot generate a valid topology from the running database: %w", errs)
 	}
 	return []byte(topologyText(clusters, sets, db, o, name, survival(t, db))), t.Spec.Survive.Failure, nil
 }
@@ -29,13 +29,13 @@ func writeTopology(clusters []collected, sets []string, db database, o Options) 
 func survival(t *regions.Topology, db database) string {
 	s := t.Spec.Survive
 	if s.Model == regions.ModelNone {
-		return `  # Nothing is promised: quorate does not know how this database counts its votes. Where every replica votes in one
-  # group (etcd, ZooKeeper), write model: quorum-group; the strongest promise that the layout keeps is then computed.
+		return `  # No survival goal: quorate does not know this database's quorum model. If all replicas vote in a single group
+  # (etcd, ZooKeeper), set model: quorum-group; quorate then computes the strongest goal that the layout meets.
   survive: {model: none}
 `
 	}
 	if db.spreads {
-		return fmt.Sprintf(`  # The strongest promise that the new layout keeps. quorate status says when the data is spread as it needs.
+		return fmt.Sprintf(`  # The strongest survival goal that the new layout meets. quorate status reports when data placement satisfies it.
   survive: {failure: %s, voters: %d}
 `, s.Failure, s.Voters)
 	}
@@ -43,8 +43,8 @@ func survival(t *regions.Topology, db database) string {
 	if db.profile == "generic" {
 		model = "model: " + db.model + ", "
 	}
-	return fmt.Sprintf(`  # The strongest promise that this layout keeps at rest. It is declared, not read from the database: its own
-  # replication (zone configurations, say) has to keep it too.
+	return fmt.Sprintf(`  # The strongest survival goal that this layout meets in steady state. It is not read from the database: check that
+  # the database's replication settings (such as zone configurations) also meet it.
   survive: {%sfailure: %s, voters: %d}
 `, model, s.Failure, s.Voters)
 }
@@ -53,10 +53,10 @@ const scaleInProtection = `  # Removing replicas or clusters needs --allow-remov
   scaleInProtection: ` + regions.ScaleInProtectionEnabled + "\n"
 
 // LacksOnlyScaleInProtection reports whether an existing file equals a generated one except for spec.scaleInProtection, which earlier
-// versions did not write.
+// versions did not write, and for the wording of comments.
 func LacksOnlyScaleInProtection(existing, generated []byte) bool {
 	before, after, found := strings.Cut(string(generated), scaleInProtection)
-	return found && string(existing) == before+after
+	return found && EqualExceptCommentText(existing, []byte(before+after))
 }
 
 // WithoutNameTests returns a generated file without the JSON patch operations that test the name of a container or volume, which
@@ -69,9 +69,10 @@ func topologyText(clusters []collected, sets []string, db database, o Options, n
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	if db.spreads {
-		line("# %s as it is to be. Applying this restarts each replica once, and then adds the new ones; `quorate plan` shows how.", name)
+		line("# Target multi-region topology of %s. Applying it restarts each replica once, then adds the new replicas. Preview with "+
+			"`quorate plan`.", name)
 	} else {
-		line("# %s as it runs now. Applying this restarts no pod; `quorate plan` shows what it changes.", name)
+		line("# Current topology of %s. Applying it does not restart any pod. Preview with `quorate plan`.", name)
 	}
 	line("apiVersion: %s\nkind: %s\nmetadata: {name: %s}\nspec:", regions.APIVersion, regions.Kind, scalar(name))
 	line("  profile: %s\n  base: ./base", db.profile)
@@ -80,11 +81,11 @@ func topologyText(clusters []collected, sets []string, db database, o Options, n
 		line("  image: %s\n"+
 			"  container: %s # the container that runs this image", scalar(db.image), scalar(db.container))
 	case db.container != "":
-		line("  container: %s # the database's; its image is in the base", scalar(db.container))
+		line("  container: %s # the database container; its image is set in the base", scalar(db.container))
 	}
 	writeNames(line, db)
 	writeCertificates(line, db)
-	line("  locality: {zone: none} # the base says what the replicas know about zones")
+	line("  locality: {zone: none} # availability zone awareness is configured in the base")
 	switch {
 	case survive != "":
 		b.WriteString(survive)
@@ -101,14 +102,14 @@ func topologyText(clusters []collected, sets []string, db database, o Options, n
 func writeNames(line func(string, ...any), db database) {
 	switch {
 	case db.spreads:
-		line("  # quorate gives the replicas their names in the zone, the seeds and their region, in variables.")
+		line("  # quorate passes each replica its cross-cluster DNS name, the seed DNS names and its region as environment variables.")
 		line("  spread: %s", regions.SpreadEnabled)
-		line("  components: [./%s] # changes the database's command so that it uses them", componentDir)
+		line("  components: [./%s] # patches the database command to use those variables", componentDir)
 		if db.facts().Members.ListedIn != "" {
 			line("  membership: %s # quorate adds and removes members, one at a time", regions.MembershipDynamic)
 		}
 	case db.advertised != "":
-		line("  # The names by which the replicas already know each other. They stay.")
+		line("  # The host names that the replicas already advertise to each other. They do not change.")
 		line("  advertised: %s", scalar(db.advertised))
 	}
 }
@@ -117,32 +118,33 @@ func writeCertificates(line func(string, ...any), db database) {
 	switch {
 	case db.profile == "generic":
 	case db.files != regions.TLSFiles{}:
-		line("  # The replicas keep their certificates. quorate's commands run in the database's container and use these files there.")
+		line("  # The existing certificates are kept. quorate runs its client commands in the database container, with these files.")
 		line("  tls: {mode: secret, files: {ca: %s, cert: %s, key: %s}}", db.files.CA, db.files.Cert, db.files.Key)
 	case db.certificates == "" && db.facts().Certificates.Optional:
-		line("  tls: {mode: disabled} # as it runs now")
+		line("  tls: {mode: disabled} # matches the running database")
 	case db.certificates == "":
-		line("  tls: {mode: disabled} # as it runs now; certificates cannot be added by a rolling change")
+		line("  tls: {mode: disabled} # matches the running database; TLS cannot be enabled by a rolling update")
 	default:
-		line("  # The replicas keep their certificates. quorate's commands run in the database's container and use those of user root " +
-			"there.")
+		line("  # The existing certificates are kept. quorate runs its client commands in the database container, with the root user's " +
+			"certificate.")
 		line("  tls: {mode: secret, directory: %s}", scalar(db.certificates))
 	}
 }
 
 func writeZone(line func(string, ...any), db database, o Options) {
 	if db.spreads {
-		line("  # The replicas know each other as <pod>.<cluster>.<zone>, so the DNS of every cluster must find this zone: quorate " +
-			"dns stub.")
+		line("  # Replicas address each other as <pod>.<cluster>.<zone>, so every cluster must resolve this DNS zone: see `quorate dns " +
+			"stub`.")
 	} else {
-		line("  # The replicas keep the names by which they know each other. In this zone each gets a second one, <pod>.<cluster>.<zone>,")
-		line("  # for clients; quorate also uses it to check that a replica is back before it continues with the next one.")
+		line("  # Replicas keep their current host names. Each also gets the name <pod>.<cluster>.<zone> in this DNS zone. Clients can " +
+			"use it,")
+		line("  # and quorate checks it after restarting a replica, before continuing with the next.")
 	}
 	line("  dns:\n    zone: %s", scalar(o.Zone))
 	if len(o.Authorities) == 0 {
-		line("    # No name server answers for this zone yet. Outside of a sandbox quorate needs one before it can run a plan: run " +
-			"`quorate dns serve`")
-		line(`    # where the pods can reach it and list it here, such as authorities: ["10.0.0.53:53"], or see publish.serve.inCluster.`)
+		line("    # No DNS server serves this zone yet. Outside a sandbox, quorate needs one to apply a plan: run `quorate dns serve`")
+		line("    # where the pods can reach it and list it here, for example authorities: [\"10.0.0.53:53\"], or see " +
+			"publish.serve.inCluster.")
 		return
 	}
 	line("    authorities: [%s]", strings.Join(quoted(o.Authorities), ", "))

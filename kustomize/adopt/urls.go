@@ -16,8 +16,7 @@ import (
 func readURLs(how start, s startup.Start, c Cluster) start {
 	flags := s.Known.Running
 	if _, has := s.Setting(flags.ConfigFile); has {
-		how.why = fmt.Sprintf("its settings are in a file, which quorate does not read (give them as flags in place of %s)",
-			flags.ConfigFile)
+		how.why = fmt.Sprintf("it is configured by a file, which quorate does not read (replace %s with flags)", flags.ConfigFile)
 		return how
 	}
 	value, _ := s.Setting(flags.Advertised[0])
@@ -25,11 +24,11 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 	host, _ := startup.CutPort(rest)
 	switch {
 	case strings.ContainsAny(host, "$`() :,") || !strings.Contains(host, "{pod}"):
-		how.why = fmt.Sprintf("quorate could not read a name with that of the pod from %s=%s (make it one URL, such as "+
+		how.why = fmt.Sprintf("quorate could not derive a per-pod host name from %s=%s (use a single URL, such as "+
 			"http://$(POD_NAME).SERVICE:%d)", flags.Advertised[0], value, s.Known.Ports[flags.URLs[flags.Advertised[0]]])
 	case !ownAddress.MatchString(s.Variable(flags.ClientAddress)):
-		how.why = fmt.Sprintf("%s leads to other members, and quorate has to ask each one itself (remove that variable)",
-			flags.ClientAddress)
+		how.why = fmt.Sprintf("%s points to other members, and quorate must query each member directly (remove that environment "+
+			"variable)", flags.ClientAddress)
 	default:
 		how.why = otherURLs(s, scheme, host)
 	}
@@ -59,7 +58,7 @@ func otherURLs(s startup.Start, scheme, host string) string {
 			fits = slices.ContainsFunc(all, func(u string) bool { return strings.HasPrefix(u, scheme+"://") && strings.HasSuffix(u, port) })
 		}
 		if !fits {
-			return fmt.Sprintf("%s is %q (profile %s needs %s)", flag, value, s.Known.Name, want)
+			return fmt.Sprintf("%s is %q (profile %s requires %s)", flag, value, s.Known.Name, want)
 		}
 	}
 	return ""

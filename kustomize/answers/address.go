@@ -11,7 +11,7 @@ import (
 func ReadAddress(how kustomize.Address, stdout, host string, port int) (member string, right bool, err error) {
 	rows, err := readRows(how.Rows, stdout)
 	if err != nil {
-		return "", false, fmt.Errorf("the list of members %w", err)
+		return "", false, fmt.Errorf("the member list %w", err)
 	}
 	name := how.Name(host, port)
 	for _, r := range rows {
@@ -20,9 +20,9 @@ func ReadAddress(how kustomize.Address, stdout, host string, port int) (member s
 		}
 		right = r.text(how.Column) == how.Wanted(host, port)
 		if !right && r.isTrue(how.Unless) {
-			return "", false, fmt.Errorf("%s does not vote yet, and keeps its address until it does", name)
+			return "", false, fmt.Errorf("%s is still a learner; its address cannot change until it is promoted", name)
 		}
 		return r.text(how.Member), right, nil
 	}
-	return "", false, fmt.Errorf("%s is not in the list of members", name)
+	return "", false, fmt.Errorf("%s is not in the member list", name)
 }

@@ -24,7 +24,7 @@ func ReadTime(text string) (time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("%q is not a time such as 2026-03-02T04:00:00Z", text)
+		return time.Time{}, fmt.Errorf("%q is not a valid timestamp (expected a format such as 2026-03-02T04:00:00Z)", text)
 	}
 	return at, nil
 }

@@ -32,7 +32,7 @@ func ReadDisks(how kustomize.Stores, stdout string) ([]Disk, error) {
 		bytes := map[string]int64{}
 		for _, column := range []string{how.Capacity, how.Available, how.Used} {
 			if bytes[column], err = strconv.ParseInt(r.text(column), 10, 64); err != nil {
-				return nil, fmt.Errorf("the answer about its disks has no number of bytes for %s: %q", column, r.text(column))
+				return nil, fmt.Errorf("the disk usage query returned an invalid byte count for %s: %q", column, r.text(column))
 			}
 		}
 		host, _, _ := strings.Cut(r.text(how.Address), ":")

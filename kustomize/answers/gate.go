@@ -62,7 +62,7 @@ func JudgeWithout(gate kustomize.Gate, port int, answers []Answer, hosts, absent
 	}
 	var out []string
 	for _, problem := range slices.Sorted(maps.Keys(said)) {
-		out = append(out, fmt.Sprintf("the database, asked in %s: %s", strings.Join(said[problem], ", "), problem))
+		out = append(out, fmt.Sprintf("database health check in %s: %s", strings.Join(said[problem], ", "), problem))
 	}
 	for i, t := range gate.Tables {
 		out = append(out, disagreements(t, views[i])...)
@@ -117,10 +117,10 @@ func ended(t kustomize.Table, o Output) string {
 	for line := range strings.SplitSeq(o.Stderr+"\n"+o.Stdout, "\n") {
 		line = strings.TrimSpace(line)
 		if line != "" && line[0] != '{' && line[0] != '[' { // skip structured logs and the table itself
-			return fmt.Sprintf("the command for its %s ended with exit %d: %s", t.Name, o.ExitCode, shorten(line))
+			return fmt.Sprintf("the %s query failed with exit code %d: %s", t.Name, o.ExitCode, shorten(line))
 		}
 	}
-	return fmt.Sprintf("the command for its %s ended with exit %d and printed nothing", t.Name, o.ExitCode)
+	return fmt.Sprintf("the %s query failed with exit code %d and no output", t.Name, o.ExitCode)
 }
 
 // judgeTable applies the rules of a table to one answer. lacks says that absent members are broken or missing in it.
@@ -186,7 +186,7 @@ func nonZero(column string, members []member) string {
 	for _, m := range members {
 		n, ok := m.row.figure(column)
 		if !ok {
-			return fmt.Sprintf("%s is %s, which is not a count", column, m.row.quoted(column))
+			return fmt.Sprintf("%s is %s, expected a number", column, m.row.quoted(column))
 		}
 		sum = max(sum, sum+n) // never wraps around to zero
 	}
@@ -207,13 +207,13 @@ func disagree(t kustomize.Table, column string, members []member) string {
 	for _, m := range members {
 		value := m.row.text(column)
 		if value == "" || value == "0" {
-			return fmt.Sprintf("%s does not know %s", m.name(t), what)
+			return fmt.Sprintf("%s does not report %s", m.name(t), what)
 		}
 		values[value] = true
-		said = append(said, m.name(t)+" says "+shorten(value))
+		said = append(said, m.name(t)+" reports "+shorten(value))
 	}
 	if len(values) <= 1 {
 		return ""
 	}
-	return fmt.Sprintf("they do not agree on %s: %s", what, strings.Join(said, ", "))
+	return fmt.Sprintf("the members disagree on %s: %s", what, strings.Join(said, ", "))
 }

@@ -35,11 +35,11 @@ func (read table) members(t kustomize.Table, c crew) (members []member, problems
 	for _, host := range c.hosts {
 		rows := listed[t.Expected(host, c.port)]
 		if len(rows) == 0 {
-			problems = append(problems, fmt.Sprintf("%s is not among the %s yet", host, t.Name))
+			problems = append(problems, fmt.Sprintf("%s is not yet listed in the database's %s", host, t.Name))
 			continue
 		}
 		if t.Exact && len(rows) > 1 {
-			problems = append(problems, fmt.Sprintf("%s is listed %[3]d times among the %[2]s", host, t.Name, len(rows)))
+			problems = append(problems, fmt.Sprintf("%s is listed %d times in the database's %s", host, len(rows), t.Name))
 		}
 		// The newest row is the right one: rows are in the order of member numbers, and a replica that lost its disk leaves an
 		// older row behind.
@@ -68,9 +68,9 @@ func (read table) members(t kustomize.Table, c crew) (members []member, problems
 
 func stranger(t kustomize.Table, r row) string {
 	if key := r.text(t.Key); key != "" {
-		return fmt.Sprintf("%s is among the %s, but is not one of the replicas", shorten(key), t.Name)
+		return fmt.Sprintf("%s is listed in the database's %s, but is not a replica in the topology", shorten(key), t.Name)
 	}
-	return fmt.Sprintf("one of the %s has no %s, so it is not one of the replicas", t.Name, t.Key)
+	return fmt.Sprintf("an entry in the database's %s has no %s, so it matches no replica in the topology", t.Name, t.Key)
 }
 
 // lacks reports whether an absent member is broken in the answer, or not in it at all.

@@ -34,14 +34,14 @@ func disagreements(t kustomize.Table, views []clusterView) []string {
 		for _, v := range views {
 			text, listed := v.rows[key]
 			if !listed {
-				text = "it is not one of them"
+				text = "no such entry"
 			}
 			versions[text] = true
-			said = append(said, v.cluster+" says "+text)
+			said = append(said, v.cluster+" reports "+text)
 		}
 		if len(versions) > 1 {
-			out = append(out, fmt.Sprintf("the regions disagree about the %s: of %s %s", t.Name, cmp.Or(shorten(key), "one without a name"),
-				strings.Join(said, ", ")))
+			out = append(out, fmt.Sprintf("the clusters report different %s: for %s, %s", t.Name, cmp.Or(shorten(key),
+				"an unnamed entry"), strings.Join(said, ", ")))
 		}
 	}
 	return out

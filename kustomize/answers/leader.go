@@ -11,14 +11,14 @@ import (
 func ReadLeader(ask kustomize.Ask, stdout string) (self string, leader string, err error) {
 	rows, err := readRows(ask.Rows, stdout)
 	if err != nil {
-		return "", "", fmt.Errorf("the answer about who leads %w", err)
+		return "", "", fmt.Errorf("the output of the leader query %w", err)
 	}
 	if len(rows) != 1 {
-		return "", "", fmt.Errorf("the answer about who leads has %d rows, not one", len(rows))
+		return "", "", fmt.Errorf("the output of the leader query has %d rows, expected 1", len(rows))
 	}
 	self, leader = rows[0].text(ask.Member), rows[0].text(ask.Leader)
 	if self == "" || self == "0" {
-		return "", "", fmt.Errorf("the answer about who leads has no %s", ask.Member)
+		return "", "", fmt.Errorf("the output of the leader query has no %s", ask.Member)
 	}
 	if leader == "0" {
 		leader = ""

@@ -22,12 +22,12 @@ func ReadMembers(how kustomize.MemberTable, stdout string) (regions.DatabaseMemb
 	for _, r := range read.rows {
 		m := readMember(how, r)
 		if m.ID == "" || strings.Trim(m.ID, "0123456789") != "" { // it becomes an argument
-			return nil, fmt.Errorf("the answer about its members has %s as %s, which is not a number", r.quoted(how.Member), how.Member)
+			return nil, fmt.Errorf("the member list has a non-numeric %s: %s", how.Member, r.quoted(how.Member))
 		}
 		out = append(out, m)
 	}
 	if len(out) == 0 {
-		return nil, errors.New("the answer about its members names none")
+		return nil, errors.New("the database returned an empty member list")
 	}
 	return out, nil
 }

@@ -26,7 +26,7 @@ func Alarmed(m Space) bool { return m.Alarm }
 func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
 	alarm, err := regexp.Compile(how.Alarm)
 	if err != nil {
-		return nil, fmt.Errorf("the profile's pattern for the alarm: %w", err)
+		return nil, fmt.Errorf("invalid alarm pattern in the profile: %w", err)
 	}
 	read, err := readTable(kustomize.Table{Name: "size", Format: kustomize.FormatJSON}, stdout)
 	if err != nil {
@@ -36,7 +36,7 @@ func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
 	for _, r := range read.rows {
 		address, err := url.Parse(r.text(how.Address))
 		if err != nil || address.Hostname() == "" || r.value(how.Size) == nil {
-			return nil, fmt.Errorf("the answer about its size has a row without a URL in %s, or without %s", how.Address, how.Size)
+			return nil, fmt.Errorf("the database size query returned a row without a URL in %s, or without %s", how.Address, how.Size)
 		}
 		member := Space{Host: address.Hostname(), Alarm: alarm.MatchString(r.text(how.Errors))}
 		for _, figure := range []struct {
@@ -47,7 +47,7 @@ func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
 				continue // zero is left out
 			}
 			if *figure.into, err = strconv.ParseInt(r.text(figure.column), 10, 64); err != nil || *figure.into < 0 {
-				return nil, fmt.Errorf("the answer about its size has no number for %s: %s", figure.column, r.quoted(figure.column))
+				return nil, fmt.Errorf("the database size query returned a non-numeric %s: %s", figure.column, r.quoted(figure.column))
 			}
 		}
 		out = append(out, member)

@@ -24,12 +24,12 @@ type row map[string]any
 // readTable reads an answer in the format of the table. The error says what is wrong with the answer.
 func readTable(t kustomize.Table, text string) (*table, error) {
 	if strings.TrimSpace(text) == "" {
-		return nil, fmt.Errorf("the command for its %s printed nothing", t.Name)
+		return nil, fmt.Errorf("the %s query returned no output", t.Name)
 	}
 	if t.Format == kustomize.FormatJSON {
 		rows, err := readRows(t.Rows, text)
 		if err != nil {
-			return nil, fmt.Errorf("the answer about its %s %w", t.Name, err)
+			return nil, fmt.Errorf("the output of the %s query %w", t.Name, err)
 		}
 		return &table{rows}, nil
 	}
@@ -39,10 +39,10 @@ func readTable(t kustomize.Table, text string) (*table, error) {
 func readCSV(t kustomize.Table, text string) (*table, error) {
 	records, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	if err != nil {
-		return nil, fmt.Errorf("the answer about its %s is not valid CSV: %w", t.Name, err)
+		return nil, fmt.Errorf("the output of the %s query is not valid CSV: %w", t.Name, err)
 	}
 	if len(records) == 0 {
-		return nil, fmt.Errorf("the command for its %s printed nothing", t.Name)
+		return nil, fmt.Errorf("the %s query returned no output", t.Name)
 	}
 	header := records[0]
 	var missing []string
@@ -52,7 +52,7 @@ func readCSV(t kustomize.Table, text string) (*table, error) {
 		}
 	}
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("the answer about its %s has no column %s", t.Name, strings.Join(missing, ", "))
+		return nil, fmt.Errorf("the output of the %s query has no column %s", t.Name, strings.Join(missing, ", "))
 	}
 	out := &table{}
 	for _, record := range records[1:] {
@@ -74,7 +74,7 @@ func readRows(path, text string) ([]row, error) {
 		return nil, fmt.Errorf("is not valid JSON: %w", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("has more text after its JSON document")
+		return nil, errors.New("has trailing data after the JSON document")
 	}
 	list := document
 	if path != "" {
@@ -89,7 +89,7 @@ func readRows(path, text string) ([]row, error) {
 	for i, item := range items {
 		object, ok := item.(map[string]any)
 		if !ok {
-			return nil, fmt.Errorf("has something that is not an object%s", at(path))
+			return nil, fmt.Errorf("has a row that is not a JSON object%s", at(path))
 		}
 		rows[i] = object
 	}
@@ -144,7 +144,7 @@ func compact(v any) string {
 func (r row) quoted(column string) string {
 	switch v := r.value(column).(type) {
 	case nil:
-		return "left out"
+		return "missing"
 	case string:
 		return strconv.Quote(beginning(v))
 	default:

@@ -45,7 +45,7 @@ func ReadReplication(how kustomize.Replication, stdout string) ([]regions.Replic
 		}
 	}
 	if regions.VotersOf(out, how.Default) == 0 {
-		return nil, fmt.Errorf("the answer about its replication rules does not say how many voters %s has", how.Default)
+		return nil, fmt.Errorf("the database's replication rules do not specify the number of voters for %s", how.Default)
 	}
 	return out, nil
 }
@@ -64,7 +64,7 @@ func ReadPlacing(how kustomize.Hook, stdout string) (regions.Placing, error) {
 func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, error) {
 	rows, err := readRows(how.Rows, stdout)
 	if err != nil {
-		return nil, fmt.Errorf("the answer about its members %w", err)
+		return nil, fmt.Errorf("the member list %w", err)
 	}
 	voters := 0
 	for _, r := range rows {
@@ -73,7 +73,7 @@ func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, err
 		}
 	}
 	if voters == 0 {
-		return nil, errors.New("the answer about its members lists nobody who votes")
+		return nil, errors.New("the member list contains no voting members")
 	}
 	return []regions.Replication{{Of: how.Of, Voters: voters}}, nil
 }

@@ -1,13 +1,13 @@
 {{.Header}}
 #
-# The authority of zone {{.Zone}} in cluster {{.Cluster}}: two replicas of quorate's own name
-# server, which watch the pods of all clusters, with a small CoreDNS in front of each that passes
-# on what is outside the zone to the cluster's own DNS. It is part of the overlay around it;
-# nothing in kube-system changes by it.
+# Authoritative DNS server for zone {{.Zone}} in cluster {{.Cluster}}: two replicas of
+# quorate's DNS server, which watch the database pods in all clusters. A CoreDNS sidecar
+# in front of each forwards names outside the zone to the cluster DNS. This directory is
+# included by the parent overlay and changes nothing in kube-system.
 #
-# What it needs besides are credentials for the other clusters, in Secret {{.Credentials}}:
-# quorate apply puts them there, and they renew one another from then on. Until then the names of the other clusters are
-# answered with SERVFAIL, never with a denial.
+# The server needs credentials for the other clusters in Secret {{.Credentials}}. quorate
+# apply creates them, and the server renews them automatically. Until they exist, queries
+# for other clusters return SERVFAIL, never NXDOMAIN.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: {{scalar .Namespace}}
@@ -25,8 +25,8 @@ configMapGenerator:
       - Corefile
       - topology.yaml
     options:
-      # The name stays, and an annotation of the pods tells of changes that matter to them:
-      # a new image of the database must not restart its name servers.
+      # No hash suffix: a pod annotation tracks the relevant changes instead, so that a new
+      # database image does not restart the DNS servers.
       disableNameSuffixHash: true
       labels:
         app.kubernetes.io/name: quorate-dns

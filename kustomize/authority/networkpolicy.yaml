@@ -1,7 +1,8 @@
 {{.Header}}
 #
-# Who may speak to the authority's pods, and to whom they may. Probes come from the node, from where a
-# policy keeps nobody out (kubernetes.io, "Network Policies"); a port-forward arrives on the loopback.
+# Restricts ingress and egress of the DNS server pods. Kubelet probes come from the node
+# and are always allowed (kubernetes.io, "Network Policies"); port-forward traffic arrives
+# on loopback.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,9 +21,9 @@ spec:
       app.kubernetes.io/component: {{scalar .Component}}
   policyTypes: [Ingress, Egress]
   ingress:
-    # Questions of the cluster's pods, and whoever collects metrics. Some networks do not hold addresses against pods of their own
-    # cluster, so these are selected; the ranges are for what has an address there without being such a pod, such as a DNS cache
-    # on the nodes.
+    # DNS queries and metrics scrapes from this cluster. Some CNI plugins do not match ipBlock
+    # rules against local pods, so pods are also matched by selector. The CIDRs cover other
+    # clients, such as a node-local DNS cache.
     - from:
         - namespaceSelector: {}
 {{- range .PodCIDRs}}
@@ -33,7 +34,7 @@ spec:
         - {protocol: TCP, port: {{.DNSPort}}}
         - {protocol: TCP, port: {{.HealthPort}}}
   egress:
-    # The cluster's own DNS, wherever it runs: behind its Service it may listen on another port than 53.
+    # The cluster DNS, wherever it runs. Its pods may listen on a port other than 53.
     - ports:
         - {protocol: UDP, port: 53}
         - {protocol: TCP, port: 53}
@@ -42,14 +43,15 @@ spec:
         - {protocol: UDP, port: 1053}
         - {protocol: TCP, port: 1053}
 {{- if .APIPorts}}
-    # The API servers of all clusters: those of the topology's apiServer, and the usual ones behind the Service "kubernetes".
+    # The API servers of all clusters: the ports from apiServer in the topology, and the usual
+    # target ports of the "kubernetes" Service.
     - ports:
 {{- range .APIPorts}}
         - {protocol: TCP, port: {{.}}}
 {{- end}}
 {{- else}}
-    # The API servers of all clusters. Their ports are in nobody's topology: with apiServer in every cluster
-    # they are named here.
+    # The API servers of all clusters. Their ports are unknown; set apiServer for every
+    # cluster in the topology to restrict this rule.
     - ports:
         - {protocol: TCP}
 {{- end}}

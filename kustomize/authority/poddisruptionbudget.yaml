@@ -1,6 +1,6 @@
 {{.Header}}
 #
-# Keeps an eviction, such as that of a node upgrade, from taking both replicas.
+# Prevents evictions (for example during a node upgrade) from taking down both replicas.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -13,7 +13,7 @@ metadata:
     app.kubernetes.io/managed-by: quorate
 spec:
   maxUnavailable: 1
-  # A replica that is not ready answers nobody: it may go whenever it has to.
+  # An unready replica serves no queries, so it can always be evicted.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

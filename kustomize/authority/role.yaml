@@ -1,6 +1,6 @@
 {{.Header}}
 #
-# All that an authority may do here from whichever cluster.
+# Permissions in this cluster for the DNS servers of all clusters.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -12,17 +12,17 @@ metadata:
     app.kubernetes.io/component: {{scalar .Component}}
     app.kubernetes.io/managed-by: quorate
 rules:
-  # The addresses of the pods.
+  # Read pod addresses.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [get, list, watch]
-  # The record, for the replicas behind the seed names.
+  # Read the state ConfigMap, which maps the seed DNS names to replicas.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [{{scalar .Record}}]
     verbs: [get, list, watch]
-  # A token of its own while the present one holds, so that nobody has to renew it. Deleting the ServiceAccount
-  # ends all of them.
+  # Renew its own token before it expires. Deleting the ServiceAccount revokes all of its
+  # tokens.
   - apiGroups: [""]
     resources: [serviceaccounts/token]
     resourceNames: [{{scalar .Object}}]
@@ -30,8 +30,9 @@ rules:
 ---
 {{.Header}}
 #
-# What the authority's pods may do besides, in this cluster alone: keep the tokens that they renewed, and what they
-# know of all clusters, where a new pod finds them. No token of it leaves the cluster.
+# Additional permissions for the local DNS server pods: store renewed tokens and the last
+# known records of all clusters for use by new pods. Tokens with these permissions never
+# leave this cluster.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,7 +1,8 @@
 {{.Header}}
 #
-# The address is fixed, since a resolver cannot be found by name: it is spec.regions[].clusters[].dnsServers
-# of the topology, and must be free and within the cluster's range of Service addresses.
+# The ClusterIP is fixed, because a resolver must be configured by address. It comes from
+# spec.regions[].clusters[].dnsServers in the topology, and must be an unused address in
+# the cluster's Service CIDR.
 apiVersion: v1
 kind: Service
 metadata:

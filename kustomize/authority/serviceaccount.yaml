@@ -1,6 +1,6 @@
 {{.Header}}
 #
-# Who the authorities of the other clusters are here, by tokens of it.
+# Identity that the DNS servers of other clusters use to access this cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -15,7 +15,7 @@ automountServiceAccountToken: false
 ---
 {{.Header}}
 #
-# Who the authority's pods are in this cluster.
+# Identity of the DNS server pods in this cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -26,5 +26,5 @@ metadata:
     app.kubernetes.io/instance: {{scalar .Name}}
     app.kubernetes.io/component: {{scalar .Component}}
     app.kubernetes.io/managed-by: quorate
-# The pods mount a token of their own where it is needed: see the Deployment.
+# The Deployment mounts a token only in the container that needs it.
 automountServiceAccountToken: false

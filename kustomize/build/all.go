@@ -64,7 +64,7 @@ func inMemory(files map[string][]byte) (filesys.FileSystem, error) {
 	memory := anyNames{filesys.MakeFsInMemory()}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := memory.WriteFile(path.Join("/", name), files[name]); err != nil {
-			return nil, fmt.Errorf("put %s into memory: %w", name, err)
+			return nil, fmt.Errorf("load %s into memory: %w", name, err)
 		}
 	}
 	return memory, nil

@@ -95,7 +95,7 @@ func decode(doc []byte) (map[string]any, error) {
 	}
 	var object map[string]any
 	if err := json.Unmarshal(data, &object); err != nil {
-		return nil, errors.New("it is not a mapping of fields")
+		return nil, errors.New("the document is not a YAML mapping")
 	}
 	if len(object) == 0 {
 		return nil, nil

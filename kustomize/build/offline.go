@@ -68,8 +68,7 @@ func (l offline) New(name string) (ifc.Loader, error) {
 	case filepath.IsAbs(name):
 		return nil, fmt.Errorf("new root '%s' cannot be absolute", name)
 	case slices.ContainsFunc(strings.Split(filepath.ToSlash(name), "/"), hidesDots):
-		return nil, fmt.Errorf("path %q is ambiguous: it would lead to %q; is the indentation right where it is written?", name,
-			filepath.Clean(name))
+		return nil, fmt.Errorf("path %q is ambiguous: it resolves to %q; check the YAML indentation around it", name, filepath.Clean(name))
 	}
 	root, err := filesys.ConfirmDir(l.files, l.root().Join(name))
 	if err != nil && strings.Contains(name, "://") {
@@ -88,7 +87,7 @@ func (l offline) New(name string) (ifc.Loader, error) {
 
 // notHere is the error for what kustomize would have to fetch.
 func notHere(name string) error {
-	return fmt.Errorf("%q is not on this machine, and a build fetches nothing: copy it beside the file that names it", name)
+	return fmt.Errorf("%q is not a local file, and remote resources are not fetched: copy it next to the file that references it", name)
 }
 
 // hidesDots reports whether a part of a path is really two elements of a list that YAML read as one, such as "base - ..".

@@ -35,7 +35,7 @@ var (
 		`[\w.\[\]-]+/[\w.\[\]-]+`).Replace(strings.Join([]string{
 		`(?:accumulating (?:resources|components)|merging resources)(?: from 'PATH')?|recursed (?:accumulation of|merging from) path 'PATH'`,
 		`must build at directory|must resolve to a file|file is not directory|is not in or below 'PATH'|cycle detected|doesn't exist`,
-		`is not on this machine, and a build fetches nothing`,
+		"is not a local file, and remote resources are not fetched",
 		`(?:MalformedYAMLError: )?yaml: (?:unmarshal errors:\s+)?(?:line \d+: )?`,
 		`did not find expected (?:'.+?' or '.+?'|node content|key|'-' indicator|alphabetic or numeric character|comment or line break|whitespace or line break)`,
 		`could not find expected ':'|mapping values are not allowed in this context|block sequence entries are not allowed in this context`,
@@ -70,7 +70,7 @@ func (w *builder) shown(err error) error {
 			look += " …"
 		}
 	}
-	return plain(fmt.Sprintf("%s (look at %s; what kustomize quotes is left out, since it may be of a Secret)",
+	return plain(fmt.Sprintf("%s (check %s; the full kustomize error is redacted because it may contain Secret data)",
 		withoutQuotes(message), look))
 }
 
@@ -83,7 +83,7 @@ func withoutQuotes(message string) string {
 		}
 	}
 	if len(out) == 0 {
-		return "kustomize refuses it"
+		return "kustomize reported an error"
 	}
 	return strings.Join(out, ": ")
 }
@@ -137,7 +137,7 @@ func written(objects resmap.ResMap) ([]byte, error) {
 			fields, _ := object.Map() // nil if a field appears twice
 			why := withoutQuotes(err.Error())
 			if at := controlled(fields); at != nil {
-				why = strings.Join(at, ".") + " has a control character, like text that was saved in a wrong encoding: write it again"
+				why = strings.Join(at, ".") + " contains a control character, possibly from a wrong file encoding: retype the value"
 			}
 			return nil, plain(fmt.Sprintf("write %s %s as YAML: %s", object.GetKind(), object.GetName(), why))
 		}

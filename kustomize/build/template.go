@@ -102,7 +102,7 @@ func parseTemplate(text []byte, values []value) (template, error) {
 	m.segments = append(m.segments, text[from:])
 	for marker, variable := range wanted {
 		if !found[variable] {
-			return template{}, fmt.Errorf("placeholder %d did not come out", variable)
+			return template{}, fmt.Errorf("placeholder %d is missing from the build output", variable)
 		}
 		for _, segment := range m.segments {
 			if bytes.Contains(segment, []byte(marker)) {

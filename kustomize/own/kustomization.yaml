@@ -1,7 +1,7 @@
 {{.Header}}
 #
-# What quorate sets in cluster {{.Cluster}}. It comes before the components of the
-# topology, so that they can add to it. It is part of the overlay above it.
+# Settings that quorate applies in cluster {{.Cluster}}. The parent overlay includes this
+# before the topology's components, so that they can extend it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,6 +1,7 @@
 {{.Header}}
 #
-# The StatefulSet of which overlays/<cluster>/zone-<zone> make one for each zone.
+# Template StatefulSet, instantiated once per availability zone by
+# overlays/<cluster>/zone-<zone>.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,8 +1,7 @@
 {{.Header}}
 #
-# The StatefulSet of zone {{.Zone}}: that of the base under a name of its own, with
-# what is particular to the zone. It is part of the overlay above it; do not apply it
-# alone.
+# StatefulSet for availability zone {{.Zone}}: the base StatefulSet, renamed and with
+# zone-specific settings. Do not apply it directly; the parent overlay includes it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

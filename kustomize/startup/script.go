@@ -21,7 +21,7 @@ func (c *Change) script(s Start, script string, known variables, with []string) 
 	// The kubelet makes $ of $$, which a shell would read in another way. What stands for it here keeps the offsets.
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(strings.ReplaceAll(script, "$$", "_$")), "")
 	if err != nil {
-		c.problem("has a script that quorate cannot read (%v): start the database by a simpler one", err)
+		c.problem("has a startup script that quorate cannot parse (%v): simplify the script", err)
 		return script
 	}
 	var edits []edit
@@ -30,7 +30,8 @@ func (c *Change) script(s Start, script string, known variables, with []string) 
 		case *syntax.Assign:
 			if n.Name != nil && !n.Naked && n.Name.Value != s.Known.Running.ClientAddress &&
 				slices.Contains(s.Known.Running.Spread.Variables, n.Name.Value) {
-				c.problem("sets %s in its script, over what quorate sets: give it as a flag, or under env", n.Name.Value)
+				c.problem("sets %s in its startup script, which would override quorate's value: set it as a flag or under env instead",
+					n.Name.Value)
 			}
 		case *syntax.CallExpr:
 			if words := s.written(script, n, known); starts(s.Known, words) {
@@ -77,8 +78,8 @@ func (c *Change) call(s Start, script string, call *syntax.CallExpr, words Comma
 		case gone[i]:
 			edits = append(edits, edit{from, word.End().Offset(), ""})
 		case unknownWords.MatchString(words[i]) && (!strings.HasPrefix(words[i-1], "-") || strings.Contains(words[i-1], "=")):
-			c.Doubts = append(c.Doubts, fmt.Sprintf("only a running pod knows what %s is in its script: it must have none of %s", words[i],
-				strings.Join(s.Known.Running.Spread.Without, ", ")))
+			c.Doubts = append(c.Doubts, fmt.Sprintf("the value of %s in the startup script is only known at run time: check that it "+
+				"contains none of %s", words[i], strings.Join(s.Known.Running.Spread.Without, ", ")))
 		}
 	}
 	if end := call.Args[len(words)-1].End().Offset(); len(with) > 0 {

@@ -89,8 +89,8 @@ func (c *Change) suit(s Start) []string {
 	for _, argument := range all {
 		flag, value, _ := strings.Cut(argument, "=")
 		if _, set := s.Setting(flag); set {
-			c.Doubts = append(c.Doubts, fmt.Sprintf("it keeps its own %s; between regions quorate would use %s", flag,
-				strings.Join(all, " ")))
+			c.Doubts = append(c.Doubts, fmt.Sprintf("the existing %s setting is kept; for cross-region latency quorate recommends %s",
+				flag, strings.Join(all, " ")))
 			return nil
 		}
 		added = append(added, corev1.EnvVar{Name: s.Known.Running.VariableFor(flag), Value: value})
@@ -143,17 +143,19 @@ func (c *Change) check(p Pods, s Start, is corev1.Container) {
 		known[strings.Trim(reference.FindString(argument), "$()")] = "set"
 	}
 	if after, found := startOf(is, known); found && len(c.Problems) == 0 && len(after.Unspread()) > 0 {
-		c.problem("gets %s from a variable: write that into the command itself", strings.Join(after.Unspread(), ", "))
+		c.problem("gets %s from an environment variable: put the flag directly in the command", strings.Join(after.Unspread(), ", "))
 	}
 	for _, flag := range how.Needs {
 		if _, set := s.Setting(flag); !set {
-			c.problem("has no %s, whose default changes with the replica's name: set it to what it is now", flag)
+			c.problem("does not set %s, whose default depends on the replica's name, which will change: set it explicitly to its "+
+				"current value", flag)
 		}
 	}
 	rest := textsOf(is)
 	for _, name := range c.Removed {
 		if slices.ContainsFunc(rest, regexp.MustCompile(`\$[({]?`+name+`\b`).MatchString) {
-			c.problem("uses the variable %s, which changes, for something else too: give that a variable of its own", name)
+			c.problem("also uses environment variable %s for another purpose, but its value will change: use a separate variable for "+
+				"that purpose", name)
 		}
 	}
 	c.waits(p, is)
@@ -171,8 +173,8 @@ func (c *Change) waits(p Pods, is corev1.Container) {
 				return strings.Contains(word, "."+p.Service) && !strings.Contains(word, "{pod}")
 			}
 			if slices.ContainsFunc(command, other) {
-				c.problem("looks for other replicas of its own cluster (%s in container %s), and would wait for ever in one that has "+
-					"fewer: take that out", command[0], container.Name)
+				c.problem("waits for other replicas in its own cluster (%s in container %s), which would hang in a cluster with fewer "+
+					"replicas: remove that command", command[0], container.Name)
 			}
 		}
 	}

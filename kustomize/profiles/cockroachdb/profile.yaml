@@ -117,39 +117,39 @@ upgrade:
         timeout: 10m
     # "Finalization can take as long as the longest-running schema change" (ibid.).
     lasts: 6h
-    blocked: a dead node that was never decommissioned, a missing licence (from v24.3 on), or telemetry that is off under an Enterprise Free or Trial licence
+    blocked: a dead node that was never decommissioned, a missing licence (v24.3 and later), or disabled telemetry with an Enterprise Free or Trial licence
     obstacles:
       # One row for every node that is not decommissioned; is_live is the last column (pkg/cli/node.go).
       - argv: [cockroach, node, status, --format=csv, "{arguments}", "--host={host}:{port}"]
         value: '(?m)^(\d+),.*,false\s*$'
-        says: node {value} does not live; unless it comes back, run `cockroach node decommission {value}` first
+        says: CockroachDB node {value} is not live; if it will not recover, run `cockroach node decommission {value}` first
         host: '(?m)^{value},([^,:]+):'
-        asks: whether a dead node was never decommissioned
+        asks: for dead nodes that were never decommissioned
         stops: true
         timeout: 30s
       # 0 without a licence, negative after its end (pkg/server/license; cockroachlabs.com, "Licensing FAQs": from v24.3 on such a
       # database runs five transactions at a time after seven days, and is not finalized).
       - argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT floor(value / 86400)::INT AS days FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"]
         value: '(?m)^(0|-\d+)\s*$'
-        says: there is no valid licence, which v24.3 and later need to finalize an upgrade, and without which they run few transactions at a time
-        asks: whether there is a valid licence
+        says: the database has no valid licence; without a licence, v24.3 and later cannot finalize an upgrade and throttle concurrent transactions
+        asks: whether the database has a valid licence
         stops: true
         timeout: 30s
       - argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT floor(value / 86400)::INT AS days FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"]
         value: '(?m)^([1-9]|[12]\d)\s*$'
-        says: the licence ends in {value} days
+        says: the licence expires in {value} days
         timeout: 30s
       - argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", --format=csv, "--execute=SHOW CLUSTER SETTING cluster.auto_upgrade.enabled"]
         alreadyDone: unknown (cluster )?setting
         value: '(?m)^"?(f|false)"?\s*$'
-        says: cluster.auto_upgrade.enabled is false, so this run does not finalize it; the former version can be put back until `quorate finalize`
-        asks: whether an upgrade is finalized by itself
+        says: cluster.auto_upgrade.enabled is false, so this run does not finalize the upgrade; you can roll back to the previous version until you run `quorate finalize`
+        asks: whether auto-finalization is enabled
         timeout: 30s
       # No statement tells of which kind a licence is (cockroachlabs.com, "Upgrade CockroachDB self-hosted", "License limitations").
       - argv: [cockroach, sql, "{arguments}", "--host={host}:{port}", --format=csv, "--execute=SHOW CLUSTER SETTING diagnostics.reporting.enabled"]
         value: '(?m)^"?(f|false)"?\s*$'
-        says: telemetry is off, without which no upgrade is finalized under an Enterprise Free or Trial licence; if yours is one, run `SET CLUSTER SETTING diagnostics.reporting.enabled = true`
-        asks: whether telemetry is on, as an Enterprise Free or Trial licence needs it
+        says: telemetry is disabled, which blocks finalization with an Enterprise Free or Trial licence; if you use such a licence, run `SET CLUSTER SETTING diagnostics.reporting.enabled = true`
+        asks: whether telemetry is enabled, which an Enterprise Free or Trial licence requires
         timeout: 30s
 
 # A new node joins by itself. One that leaves hands its copies to the others first, and is not ready meanwhile (cockroachlabs.com, "Node

@@ -137,8 +137,8 @@ upgrade:
     argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", endpoint, status, --write-out=json]
     value: '"storageVersion":"(\d+\.\d+)\.'
     timeout: 15s
-  lower: "or take a snapshot, and run `quorate client -- downgrade enable` with the former minor version first"
-  minor: as long as one member runs the former version the update can be taken back; once all run the new one, a member of the former version refuses to start (etcdctl downgrade enable would have to come first), so take a snapshot before
+  lower: "to downgrade, first take a snapshot and run `quorate client -- downgrade enable` with the previous minor version"
+  minor: take a snapshot first. The upgrade can be rolled back while at least one member still runs the previous version; after that, the previous version refuses to start unless you run `etcdctl downgrade enable`
 
 # The command line of a member that others installed.
 running:
@@ -198,7 +198,7 @@ running:
       names: --peer-cert-allowed-hostname
     # Before, --peer-skip-client-san-verification has another name.
     since: v3.6
-    probes: give the container --listen-metrics-urls=http://0.0.0.0:2381, and probe /readyz and /livez at that port
+    probes: add --listen-metrics-urls=http://0.0.0.0:2381 to the container, and probe /readyz and /livez on that port
 
 # What `quorate client` runs (etcd.io, "Interacting with etcd").
 client:
@@ -344,9 +344,9 @@ hooks:
         exact: true
         mustBeEmpty: [isLearner]
         sameEverywhere: [ID, peerURLs, clientURLs]
-        words: {isLearner: does not vote yet}
+        words: {isLearner: is still a learner}
       # Asked one after the other: one that does not answer takes 5 s and is left out.
-      - name: states
+      - name: endpoint statuses
         argv: [/usr/local/bin/etcdctl, "{arguments}", "--endpoints={scheme}://127.0.0.1:{port}", endpoint, status, --cluster, --write-out=json]
         timeout: 60s
         format: json
@@ -359,7 +359,7 @@ hooks:
         whileFull: {column: Status.errors, says: '^memberID:\d+ +alarm:NOSPACE ?$', excuses: Status.errors}
         words:
           Status.errors: reports errors
-          Status.isLearner: does not vote yet
+          Status.isLearner: is still a learner
           Status.leader: the leader
-          Status.raftTerm: the term
-          Status.header.cluster_id: the cluster they are of
+          Status.raftTerm: the Raft term
+          Status.header.cluster_id: the cluster ID

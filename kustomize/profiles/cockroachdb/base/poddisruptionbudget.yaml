@@ -1,8 +1,8 @@
 {{.Header}}
 #
-# Keeps evictions, such as those of a node upgrade, to one replica of this cluster
-# at a time. Kubernetes has no budget over several clusters: drain nodes of one
-# cluster at a time. A rolling update is not an eviction and no budget governs it.
+# Limits evictions (for example during a node upgrade) to one replica of this cluster at a
+# time. A PodDisruptionBudget cannot span clusters, so drain nodes in one cluster at a
+# time. Rolling updates do not use evictions and are not limited by it.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -14,9 +14,9 @@ metadata:
     app.kubernetes.io/managed-by: quorate
 spec:
   maxUnavailable: 1
-  # A single replica that is not ready may still be evicted, since the others keep
-  # the budget. With two or more not ready (no quorum, a partition, before init)
-  # AlwaysAllow would let a drain restart all of them while they try to recover.
+  # A single unready replica can still be evicted, because the others satisfy the budget.
+  # With two or more unready (quorum loss, network partition, before init), AlwaysAllow
+  # would let a drain restart all of them while they are recovering.
   unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels:

@@ -1,6 +1,6 @@
 {{.Header}}
 #
-# For clients within this cluster: any replica of the cluster that is ready.
+# Service for clients in this cluster. Routes to any ready local replica.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,6 +1,6 @@
 {{.Header}}
 #
-# The headless Service gives each replica its own address. Clients use
+# Headless Service that publishes the address of each replica. Clients should use
 # {{.Name}}-public instead.
 apiVersion: v1
 kind: Service
@@ -13,8 +13,8 @@ metadata:
     app.kubernetes.io/managed-by: quorate
 spec:
   clusterIP: None
-  # Replicas find each other before any of them is ready: none is, until the
-  # database is initialised or, after an outage of all, has a quorum again.
+  # Replicas must discover each other before they are ready: no replica is ready until the
+  # database is initialised or, after a full outage, has regained quorum.
   publishNotReadyAddresses: true
   ports:
     - name: grpc

@@ -1,6 +1,6 @@
 {{.Header}}
 #
-# What is particular to {{if .Zone}}zone {{.Zone}} of {{end}}cluster {{.Cluster}} in region {{.Region}}.
+# Settings specific to {{if .Zone}}zone {{.Zone}} of {{end}}cluster {{.Cluster}} in region {{.Region}}.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,9 +16,9 @@ spec:
 {{- template "zoneAffinity" .}}
       containers:
         - name: {{scalar .Container}}
-          # Follows on command, in the base.
+          # Appended to the command in the base.
           args:
-            # A name, never an address: it stays right when the pod's address changes.
+            # Advertise a DNS name, which stays valid when the pod IP changes.
 {{- if since "v27.1" .Image}}
             - {{scalar (print "--advertise-addr=$(POD_NAME)." .ClusterDomain)}}
 {{- else}}
@@ -32,8 +32,8 @@ spec:
             - {{scalar (print "--locality=region=" .Region)}}
 {{- end}}
 {{- if .OwnCPULimit}}
-          # As many threads as CPUs granted, which the base sets only where all clusters
-          # have a limit.
+          # Match the thread count to the container's CPUs. The base sets this only if all clusters
+          # have a CPU limit.
           env:
             - name: GOMAXPROCS
               valueFrom:

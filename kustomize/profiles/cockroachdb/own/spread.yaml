@@ -1,8 +1,9 @@
 {{.Header}}
 #
-# What a node of cluster {{.Cluster}} needs beside your own manifests, to have others in other
-# regions. Their command has to pass it on: --advertise-addr=$(QUORATE_HOST),
-# --join=$(QUORATE_JOIN) and --locality=$(QUORATE_LOCALITY).
+# Environment variables that your own manifests need in cluster {{.Cluster}} for a
+# multi-region database. The container command must use them:
+# --advertise-addr=$(QUORATE_HOST), --join=$(QUORATE_JOIN) and
+# --locality=$(QUORATE_LOCALITY).
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -1,11 +1,10 @@
 {{.Header}}
 #
-# What all clusters share. It is completed by overlays/<cluster>, which add the
-# namespace, the number of replicas and the flags that differ; do not apply it alone.
+# Base shared by all clusters. Do not apply it directly: overlays/<cluster> adds the
+# namespace, the replica count and the per-cluster flags.
 #
-# Labels are written in the manifests, not by a kustomize transformer: kustomize
-# 5.5 would label volumeClaimTemplates too and 5.8 does not, and that field of a
-# StatefulSet is immutable.
+# Labels are set in the manifests, not by a kustomize transformer: kustomize 5.5 also
+# labels volumeClaimTemplates while 5.8 does not, and that StatefulSet field is immutable.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

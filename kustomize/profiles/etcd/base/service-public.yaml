@@ -1,8 +1,8 @@
 {{.Header}}
 #
-# For clients within this cluster: any replica of the cluster that is ready. A
-# client that should outlive the loss of this cluster's replicas is given the names
-# of all replicas instead, and chooses among them itself.
+# Service for clients in this cluster. Routes to any ready local replica. A client that
+# must tolerate the loss of all local replicas should use the DNS names of all replicas as
+# its endpoints instead.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,7 +1,7 @@
 {{.Header}}
 #
-# The headless Service gives each replica its own address. Clients use
-# {{.Name}}-public instead, or the replicas' names in the deployment's zone.
+# Headless Service that publishes the address of each replica. Clients should use
+# {{.Name}}-public instead, or the replicas' names in the deployment's DNS zone.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,8 +13,8 @@ metadata:
     app.kubernetes.io/managed-by: quorate
 spec:
   clusterIP: None
-  # Replicas find each other before they are ready, on their first start and after
-  # an outage.
+  # Replicas must discover each other before they are ready, both at bootstrap and after an
+  # outage.
   publishNotReadyAddresses: true
   ports:
     - name: client

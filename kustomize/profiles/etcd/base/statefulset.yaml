@@ -9,16 +9,16 @@ metadata:
     app.kubernetes.io/component: database
     app.kubernetes.io/managed-by: quorate
 spec:
-  # replicas is in the overlay.
+  # replicas is set in the overlay.
   serviceName: {{scalar .Name}}
-  # All replicas start at once. Under OrderedReady, after an outage of all of them,
-  # one that cannot become ready would keep the others from starting.
+  # Start all replicas in parallel. With OrderedReady, after a full outage, a replica that
+  # cannot become ready would block the others from starting.
   podManagementPolicy: Parallel
   updateStrategy:
-    # No partition: see the note in the overlay.
+    # quorate manages the partition: see the overlay's kustomization.yaml.
     type: RollingUpdate
-  # Data outlives a scale-in and the StatefulSet itself. A member that comes back
-  # without its data has to be removed and added, and until then it may vote twice.
+  # Retain PVCs on scale-down and when the StatefulSet is deleted. A member that returns
+  # without its data must be removed and re-added; until then it could vote twice.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -41,26 +41,25 @@ spec:
     spec:
       serviceAccountName: {{scalar .Name}}
       automountServiceAccountToken: false
-      # etcd reads every variable ETCD_* as one of its flags, and a Service whose name
-      # begins with etcd would set some.
+      # etcd reads every ETCD_* environment variable as a flag, and a Service whose name starts
+      # with etcd would inject such variables.
       enableServiceLinks: false
-      # The preStop sleep and the member's own end: a leader first hands leadership
-      # over, for which it takes at most 5 s and two election timeouts
-      # (ServerConfig.ReqTimeout), then closes its connections and its files.
+      # Covers the preStop sleep and a graceful shutdown. A leader first transfers leadership,
+      # which takes at most 5 s plus two election timeouts (ServerConfig.ReqTimeout), then
+      # closes its connections and files.
       terminationGracePeriodSeconds: 60
       securityContext:
 {{- if .Restricted}}
 {{- template "podUser" .}}
 {{- else}}
-        # The image runs as root, and its volume may belong to root alone (that of a
-        # host-path provisioner does, with mode 0750), so that runAsNonRoot would
-        # break it. Root has no capability here: see the container.
+        # runAsNonRoot is not set: the image runs as root, and its volume may be accessible only
+        # to root (host-path provisioners use mode 0750). The container drops all capabilities.
 {{- end}}
         seccompProfile:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
-          # Required, not preferred: two replicas on one node fall together.
+          # Required, not preferred: one node failure must not take down two replicas.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -69,21 +68,20 @@ spec:
                   app.kubernetes.io/instance: {{scalar .Name}}
                   app.kubernetes.io/component: database
 {{- if .PerZone}}
-      # No spread over zones: every zone has a StatefulSet of its own, pinned to it.
+      # No topology spread constraint: each availability zone has its own pinned StatefulSet.
 {{- else}}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
 {{- if eq .ZoneSource "none"}}
-          # locality.zone is none: nodes need not have zone labels. They are used
-          # where they exist.
+          # locality.zone is none, so zone labels on nodes are optional. They are used if present.
           whenUnsatisfiable: ScheduleAnyway
 {{- else}}
           whenUnsatisfiable: DoNotSchedule
 {{- end}}
-          # A zone whose nodes are all tainted (unreachable, not ready) does not
-          # count, or its zero replicas would keep a restarted replica of a healthy
-          # zone from being scheduled. For the same reason there is no minDomains.
+          # Ignore a zone whose nodes are all tainted (unreachable, not ready). Otherwise its count
+          # of zero would block the scheduling of a restarted replica in a healthy zone. minDomains
+          # is unset for the same reason.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
@@ -95,27 +93,26 @@ spec:
         - name: {{scalar .Container}}
           image: {{scalar .Image}}
           imagePullPolicy: IfNotPresent
-          # What is the same in every cluster; args, in the overlay, is what differs.
-          # The kubelet expands $(NAME); there is no shell in the image, and SIGTERM
-          # reaches etcd directly.
+          # Flags shared by all clusters; the overlay sets per-cluster flags in args. The kubelet
+          # expands $(NAME). The image has no shell, so etcd receives SIGTERM directly.
           command:
             - /usr/local/bin/etcd
-            # A directory of its own in the volume: etcd wants mode 0700, and the
-            # volume's root may hold lost+found.
+            # Use a subdirectory: etcd expects mode 0700, and the volume root may contain
+            # lost+found.
             - --data-dir=/var/lib/etcd/data
 {{- if not .MemberList}}
-            # Every replica of every cluster, as of the first start of all. Once a
-            # member has data the list is ignored, so that another one would restart
-            # all of them and add nobody: quorate refuses to change it.
+            # All replicas in all clusters at bootstrap. Members with data ignore this list, so
+            # changing it would restart every member without adding any. quorate refuses such a
+            # change.
             - {{scalar (print "--initial-cluster=" (each .Replicas (print "{pod}.{cluster}=" .Scheme "://{host}:{port}") .Ports.peer))}}
             - --initial-cluster-state=new
 {{- end}}
-            # Goes into the IDs of the cluster and its members: a member of another
-            # deployment that is reached by mistake is refused.
+            # Used to derive the cluster and member IDs, so that a member of another deployment is
+            # rejected if it connects by mistake.
             - {{scalar (print "--initial-cluster-token=" .Name)}}
             - {{scalar (print "--listen-peer-urls=" .Scheme "://" .Anywhere ":" .Ports.peer)}}
 {{- if .Optional}}
-            # Clients with certificates and clients without, at one port.
+            # Serve both TLS and plaintext clients on the same port.
             - {{scalar (print "--listen-client-urls=https://" .Anywhere ":" .Ports.client ",http://" .Anywhere ":" .Ports.client)}}
 {{- else}}
             - {{scalar (print "--listen-client-urls=" .Scheme "://" .Anywhere ":" .Ports.client)}}
@@ -129,36 +126,38 @@ spec:
             - --peer-key-file=/etc/etcd/certificates/member.key
             - --peer-trusted-ca-file=/etc/etcd/certificates/ca.crt
             - --peer-client-cert-auth=true
-            # Who calls as a member must have a certificate with the members' own name. Its address would be looked
-            # up as well, which fails for wildcards and behind NAT (client/pkg/transport/listener_tls.go).
+            # Peers must present a certificate for the shared member host name. The check of the
+            # peer's IP address against the SANs is skipped, because it fails with wildcard names
+            # and behind NAT (client/pkg/transport/listener_tls.go).
             - --peer-skip-client-san-verification=true
             - {{scalar (print "--peer-cert-allowed-hostname=member." .DNSZone)}}
 {{- end}}
-            # Probes and metrics have a listener of their own, which answers from the
-            # start; the one for clients opens late where there is no quorum.
+            # Probes and metrics use a separate listener that is available from startup. The client
+            # listener opens late when there is no quorum.
             - {{scalar (print "--listen-metrics-urls=http://" .Anywhere ":" .Ports.metrics)}}
-            # A heartbeat takes about the longest round trip between two members, and an
-            # election timeout at least ten of those (etcd.io, "Tuning"): the defaults of
-            # 100 ms and 1 s are for one data centre, these for regions up to 250 ms
-            # apart. All members must have the same.
+            # The heartbeat interval should be about the longest round-trip time between members,
+            # and the election timeout at least ten times that (etcd.io, "Tuning"). The defaults
+            # (100 ms and 1 s) suit one data centre; these values suit regions up to 250 ms apart.
+            # All members must use the same values.
             - --heartbeat-interval=250
             - --election-timeout=2500
-            # History is kept for an hour. Without compaction every change stays until
-            # the quota is used up, and then nothing can be written.
+            # Keep one hour of history. Without compaction, revisions accumulate until the quota is
+            # exhausted and writes are rejected.
             - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
 {{- if .DataQuota}}
-            # spec.dataQuota in bytes: the volume must be larger, since the write-ahead log
-            # and snapshots come on top.
+            # spec.dataQuota in bytes. The volume must be larger, because it also stores the
+            # write-ahead log and snapshots.
             - {{scalar (print "--quota-backend-bytes=" .DataQuota)}}
 {{- else}}
-            # 2 GiB, etcd's own default, written out: the volume must be larger, since the
-            # write-ahead log and snapshots come on top.
+            # 2 GiB, the etcd default. The volume must be larger, because it also stores the
+            # write-ahead log and snapshots.
             - --quota-backend-bytes=2147483648
 {{- end}}
 {{- if .DataChecks}}
-            # A member compares its data with the others' before it serves, and ends if it differs; the leader compares
-            # all after each compaction, and raises alarm CORRUPT (etcd.io, "Data Corruption").
+            # Corruption checks: a member compares its data with its peers before serving, and exits
+            # on a mismatch. The leader compares all members after each compaction, and raises the
+            # CORRUPT alarm on a mismatch (etcd.io, "Data Corruption").
             - --feature-gates=InitialCorruptCheck=true,CompactHashCheck=true
 {{- end}}
           env:
@@ -168,10 +167,11 @@ spec:
                   apiVersion: v1
                   fieldPath: metadata.name
 {{- if .MemberList}}
-            # Whether a member without data founds a database, joins one, or ends with an
-            # error; one with data reads neither. No overlay has this ConfigMap: quorate
-            # writes it, or see founding/. Never optional, since etcd founds a database of
-            # its own without these, and never beside the flags, or it exits.
+            # These variables decide whether a member without data bootstraps a new cluster, joins
+            # the existing cluster, or exits with an error. Members with data ignore them. The
+            # ConfigMap is not in any overlay: quorate manages it (for a manual installation, see
+            # founding/). Do not make them optional, or etcd bootstraps a separate cluster. Do not
+            # also set the equivalent flags, or etcd exits.
             - name: ETCD_INITIAL_CLUSTER
               valueFrom:
                 configMapKeyRef:
@@ -184,7 +184,7 @@ spec:
                   key: state
 {{- end}}
 {{- if index .Limits "cpu"}}
-            # As many threads as CPUs granted, not as the node has.
+            # Match the thread count to the container's CPUs, not the node's.
             - name: GOMAXPROCS
               valueFrom:
                 resourceFieldRef:
@@ -201,11 +201,10 @@ spec:
             - name: metrics
               containerPort: {{.Ports.metrics}}
               protocol: TCP
-          # All checks of etcd 3.6 and 3.7 (etcdhttp/health.go) but linearizable_read,
-          # which needs a quorum: a member that lost its peers can still serve
-          # serializable reads, and taking it out of Services would not bring them
-          # back. Whether there is a quorum is asked of all regions by quorate's gate.
-          # A member that does not vote yet (a learner) is not ready.
+          # Runs all checks of etcd 3.6 and 3.7 (etcdhttp/health.go) except linearizable_read, which
+          # needs a quorum. A member that lost its peers can still serve serializable reads, and
+          # removing it from Services would not help. quorate's health check verifies the quorum
+          # from all regions. A learner (non-voting member) is not ready.
           readinessProbe:
             httpGet:
               path: /readyz?exclude=linearizable_read
@@ -214,9 +213,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
-          # A read of the member's own data: it fails where this member hangs, never
-          # because others are down, so that no outage of a quorum restarts anybody.
-          # Patient, since a slow disk is not mended by a restart.
+          # A local read: it fails only if this member hangs, so quorum loss never restarts pods.
+          # The threshold is generous, because a restart does not fix a slow disk.
           livenessProbe:
             httpGet:
               path: /livez
@@ -225,8 +223,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 15
             failureThreshold: 8
-          # Until it has read its log a member does not listen; one with much data may
-          # take long. It is given half an hour before liveness counts.
+          # A member does not listen until it has replayed its log, which can be slow with a large
+          # database. Allow 30 minutes before the liveness probe takes over.
           startupProbe:
             httpGet:
               path: /livez
@@ -237,12 +235,12 @@ spec:
             failureThreshold: 360
           lifecycle:
             preStop:
-              # The kubelet's own sleep (KEP-3960), since the image has no shell: etcd
-              # goes on serving until the endpoints of Services no longer name it.
+              # Keep serving until the pod is removed from Service endpoints. Uses the kubelet's
+              # sleep action (KEP-3960), because the image has no shell.
               sleep:
                 seconds: 5
 {{- if or .Requests .Limits}}
-          # Equal requests and limits: nothing else on the node takes what was promised.
+          # Requests equal limits, so other pods on the node cannot take these resources.
           resources:
 {{- if .Requests}}
             requests:
@@ -260,7 +258,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             privileged: false
-            # It writes to its volume alone, which belongs to the user it runs as.
+            # etcd writes only to its data volume, which its user owns.
             readOnlyRootFilesystem: true
             capabilities:
               drop:
@@ -274,8 +272,8 @@ spec:
               readOnly: true
 {{- end}}
 {{- template "certificates" .}}
-  # Immutable once created. apiVersion, kind and volumeMode are what the API server
-  # would fill in: written out, the field compares equal with the live one.
+  # Immutable. apiVersion, kind and volumeMode spell out the API server's defaults, so that
+  # this field shows no diff against the live object.
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -285,8 +283,8 @@ spec:
         accessModes:
           - ReadWriteOnce
         volumeMode: Filesystem
-        # Always named: default classes are often the slow ones, and etcd waits for
-        # every write to reach the disk.
+        # Always explicit, because the default StorageClass is often slow and etcd syncs every
+        # write to disk.
         storageClassName: {{scalar .StorageClass}}
         resources:
           requests:

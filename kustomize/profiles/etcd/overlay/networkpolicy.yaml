@@ -1,7 +1,7 @@
 {{.Header}}
 #
-# Who may open connections to the replicas of this cluster. Probes come from the node, from where a policy
-# keeps nobody out (kubernetes.io, "Network Policies"); what the replicas connect to is not limited.
+# Restricts ingress to the replicas in this cluster; egress is not restricted. Kubelet
+# probes come from the node and are always allowed (kubernetes.io, "Network Policies").
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,8 +20,8 @@ spec:
   policyTypes:
     - Ingress
   ingress:
-    # The other replicas: those of this cluster by their labels, those of the others by the addresses of
-    # their clusters' pods, since no label is known beyond a cluster.
+    # Peer traffic. Local replicas are matched by label, and replicas in other clusters by pod
+    # CIDR, because label selectors do not work across clusters.
     - from:
         - podSelector:
             matchLabels:

@@ -1,6 +1,6 @@
 {{.Header}}
 #
-# What is particular to {{if .Zone}}zone {{.Zone}} of {{end}}cluster {{.Cluster}} in region {{.Region}}.
+# Settings specific to {{if .Zone}}zone {{.Zone}} of {{end}}cluster {{.Cluster}} in region {{.Region}}.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,8 +16,8 @@ spec:
 {{- template "zoneAffinity" .}}
       containers:
         - name: {{scalar .Container}}
-          # Follows on command, in the base. Names, never addresses: they stay right
-          # when the pod's address changes, and peers and clients look them up anew.
+          # Appended to the command in the base. Advertise DNS names, not IP addresses: peers and
+          # clients resolve them again when the pod IP changes.
           args:
             - {{scalar (print "--name=$(POD_NAME)." .Cluster)}}
             - {{scalar (print "--initial-advertise-peer-urls=" .Scheme "://$(POD_NAME)." .ClusterDomain ":" .Ports.peer)}}

@@ -1,7 +1,8 @@
 {{.Header}}
 #
-# What a member of cluster {{.Cluster}} needs beside your own manifests, to have others in other
-# regions. Every flag of etcd has a variable, and it exits if both are set.
+# Settings that your own manifests need in cluster {{.Cluster}} for a multi-region
+# database. Every etcd flag has an equivalent environment variable, and etcd exits if both
+# are set.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -32,12 +33,13 @@ spec:
               value: {{scalar (print .Scheme "://" .Anywhere ":" .Ports.peer)}}
             - name: ETCD_LISTEN_CLIENT_URLS
 {{- if .Optional}}
-              # Clients with certificates and clients without, at one port.
+              # Serve both TLS and plaintext clients on the same port.
               value: {{scalar (print "https://" .Anywhere ":" .Ports.client ",http://" .Anywhere ":" .Ports.client)}}
 {{- else}}
               value: {{scalar (print .Scheme "://" .Anywhere ":" .Ports.client)}}
 {{- end}}
-            # Whether a member without data joins, or ends with an error; one with data reads neither.
+            # Decides whether a member without data joins the cluster or exits with an error.
+            # Members with data ignore both variables.
             - name: ETCD_INITIAL_CLUSTER
               valueFrom:
                 configMapKeyRef:
@@ -65,8 +67,9 @@ spec:
               value: {{.MountedAt}}/ca.crt
             - name: ETCD_PEER_CLIENT_CERT_AUTH
               value: "true"
-            # Who calls as a member must have a certificate with the members' own name. Its address would be looked
-            # up as well, which fails for wildcards and behind NAT (client/pkg/transport/listener_tls.go).
+            # Peers must present a certificate for the shared member host name. The check of the
+            # peer's IP address against the SANs is skipped, because it fails with wildcard names
+            # and behind NAT (client/pkg/transport/listener_tls.go).
             - name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION
               value: "true"
             - name: ETCD_PEER_CERT_ALLOWED_HOSTNAME

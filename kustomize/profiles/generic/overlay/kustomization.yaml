@@ -40,17 +40,17 @@ patches:
         template:
           spec:
 {{- if $.DNSServers}}
-            # The replicas ask the authority of the zone directly, and nothing in
-            # kube-system changes. Every name of the pod goes there: it must forward
-            # what is outside the zone to the cluster's DNS.
+            # The replicas query the zone's authoritative DNS server directly, so kube-system needs
+            # no changes. That server receives all of the pod's queries and must forward names
+            # outside the zone to the cluster DNS.
             dnsPolicy: None
             dnsConfig:
               nameservers:
 {{- range $.DNSServers}}
                 - {{scalar .}}
 {{- end}}
-              # What the base says, else what the kubelet would write for the cluster
-              # domain {{$.KubeDomain}}; names with a dot are tried as they are first.
+              # Taken from the base if set there, otherwise the kubelet's defaults for cluster
+              # domain {{$.KubeDomain}}. Names that contain a dot are first tried as absolute names.
               searches:
 {{- range .Searches}}
                 - {{scalar .}}

@@ -1,7 +1,7 @@
 {{.Header}}
 #
-# Deleting the namespace deletes every volume claim in it: do not run
-# kubectl delete -k on this directory.
+# Do not run kubectl delete -k on this directory: deleting the namespace deletes all of
+# its PVCs.
 apiVersion: v1
 kind: Namespace
 metadata:
