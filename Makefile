@@ -1,5 +1,5 @@
-# `make` alone lists the targets. They need Go, git, make and bash. What some need besides, `needs-…` installs where it may, or
-# names it before anything slow begins. The first run of a target fetches Go modules.
+# Run `make` to list the targets. All targets need Go, git, make and bash. Targets with further dependencies install them through
+# `needs-…` if permitted, or list them before any slow step starts. The first run of a target downloads Go modules.
 
 SHELL       := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -9,7 +9,7 @@ SHELL       := bash
 
 ifneq ($(filter-out help uninstall clean,$(MAKECMDGOALS)),)
 ifeq ($(shell command -v go),)
-$(error Go is not in PATH. Install the version that go.mod names or a later one: https://go.dev/doc/install)
+$(error Go is not in PATH. Install the version in go.mod or later: https://go.dev/doc/install)
 endif
 endif
 
@@ -70,7 +70,7 @@ TOLD = tools="$$($(SANDBOX) build --print-path)"; \
 	if .ci/packages names runc && $(SANDBOX) build --containers; then \
 		export QUORATE_NAMESERVERS=1 QUORATE_COREDNS="$$($(SANDBOX) build --containers --print-path)/coredns"; \
 	else \
-		echo "skipped: names in name servers, end to end: what they need is missing, as said above" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; \
+		echo "skipped: end-to-end DNS server tests: missing dependencies (see above)" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; \
 		without=(-skip '$(NAMED)'); \
 	fi
 # The sandbox that those tests share; down again when they end, however they end.
@@ -100,24 +100,24 @@ build-sandbox:
 	cd cmd/sandbox && go build -ldflags '-s -w' -o $(SANDBOX) .
 
 .PHONY: sandbox-binaries
-sandbox-binaries: build-sandbox ## build what the sandbox runs, once (about 10 minutes cold on two cores)
+sandbox-binaries: build-sandbox ## build and cache the sandbox's Kubernetes binaries (about 10 minutes on two cores the first time)
 	$(SANDBOX) build
 
 .PHONY: demo demo-down
-demo: build-quorate ## rehearse a rollout, then run it over three real Kubernetes control planes (builds them the first time)
+demo: build-quorate ## simulate a rollout, then run it on three local Kubernetes control planes (built on first use)
 	bash docs/examples/bank/demo.sh up
 
-demo-down: build-sandbox ## end the demo and leave nothing behind
+demo-down: build-sandbox ## stop the demo and delete its files
 	bash docs/examples/bank/demo.sh down
 
 .PHONY: demo-real demo-real-down container-binaries
-demo-real: needs-containers build container-binaries ## the same with real containers: etcd over three regions, and a client that writes all the time (Linux, root)
+demo-real: needs-containers build container-binaries ## run the demo with real containers: etcd in three regions under continuous client writes (Linux, root)
 	bash docs/examples/etcd/demo.sh up
 
-demo-real-down: build-sandbox ## end that demo and leave nothing behind
+demo-real-down: build-sandbox ## stop the demo-real sandbox and delete its files
 	bash docs/examples/etcd/demo.sh down
 
-container-binaries: needs-runc build-sandbox ## build what the containers runtime needs, once (about 3 minutes more)
+container-binaries: needs-runc build-sandbox ## build and cache the binaries for the sandbox's containers runtime (about 3 more minutes the first time)
 	$(SANDBOX) build --containers
 
 ##@ Install and release
@@ -130,32 +130,32 @@ ZSH    = $(SHARE)/zsh/site-functions/_quorate
 FISH   = $(SHARE)/fish/vendor_completions.d/quorate.fish
 
 .PHONY: install install-texts uninstall
-install: $(BUILT) install-texts ## install quorate with completions and man pages: PREFIX=/usr/local, DESTDIR for packages
+install: $(BUILT) install-texts ## install quorate, shell completions and man pages: PREFIX=/usr/local, DESTDIR for packaging
 	install -d '$(DESTDIR)$(PREFIX)/bin'
 	install -m 755 bin/quorate '$(DESTDIR)$(PREFIX)/bin/quorate'
 
 install-texts:
 	@install -d '$(SHARE)/man/man1' || \
-		{ echo 'Choose a place of your own, as in `make install PREFIX=$$HOME/.local`, or run `sudo make install`.' >&2; exit 1; }
+		{ echo 'Cannot create the installation directory. Use a writable prefix, such as `make install PREFIX=$$HOME/.local`, or run `sudo make install`.' >&2; exit 1; }
 	@bin/quorate man '$(SHARE)/man/man1'
 	@complete() { install -d "$$(dirname "$$2")"; bin/quorate completion "$$1" > "$$2"; }; \
 	complete bash '$(BASH)'; complete zsh '$(ZSH)'; complete fish '$(FISH)'
 
-uninstall: ## remove what `make install` installed, with the same PREFIX and DESTDIR
+uninstall: ## remove the files installed by `make install`; pass the same PREFIX and DESTDIR
 	rm -f '$(DESTDIR)$(PREFIX)/bin/quorate' '$(SHARE)/man/man1/quorate.1' '$(SHARE)'/man/man1/quorate-*.1 '$(BASH)' '$(ZSH)' '$(FISH)'
 
 .PHONY: dist dist-check
-dist: ## make dist/: archives, .deb, .rpm, the container image, SBOMs, checksums: PLATFORMS='linux/amd64 …' (15 minutes cold for all)
+dist: ## build archives, .deb, .rpm, the container image, SBOMs and checksums in dist/: PLATFORMS='linux/amd64 …' (15 minutes for all, uncached)
 	@VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' .ci/dist $(PLATFORMS)
 
-dist-check: ## fail unless two clones of this commit give the same bytes: PLATFORMS=linux/amd64
+dist-check: ## verify that the release build is reproducible, using two clones: PLATFORMS=linux/amd64
 	@.ci/dist-check $(if $(filter command% environment%,$(origin PLATFORMS)),$(PLATFORMS),linux/amd64)
 
 ##@ Test
 
 .PHONY: test test-unit
-test: ## run every test that needs Go alone, whole rollouts over a simulated fleet among them
-	@echo 'What needs clusters, containers or name servers is skipped here; `make test-all` runs that too.'
+test: ## run the tests that need only Go, including full rollouts in the simulator
+	@echo 'Skipping tests that need clusters, containers or DNS servers; `make test-all` includes them.'
 	@.ci/stages test-unit
 
 test-unit:
@@ -169,18 +169,18 @@ test-unit:
 MORE := test-lock test-bugs test-race test-integration test-names test-browser test-containers
 
 .PHONY: test-all
-test-all: ## run all tests: the race detector, real control planes, name servers and containers too (cc; over half an hour on two cores once built)
+test-all: ## run all tests, including the race detector, real control planes, DNS servers and containers (needs cc; over 30 minutes on two cores once built)
 	@.ci/stages test-unit $(MORE)
 
 .PHONY: test-more
-test-more: ## run the tests that `make test` leaves out
+test-more: ## run only the tests that `make test` skips
 	@.ci/stages --more $(MORE)
 
 # What goes on beside a run in the model: renewals, watches, others that take its place. `make soak` races all of it.
 BESIDE     := Lease|Renew|Watch|Evictions|Pause|Stop|Abort|Overtaken|Runner|SecondRun|Interrupted|EndTheir
 # Everything is compiled once more for it.
 .PHONY: test-race
-test-race: needs-cc ## run quorate's unit tests with the race detector, of the packages that can race (cc)
+test-race: needs-cc ## run the unit tests of quorate's concurrent packages with the race detector (needs cc)
 	@mkdir -p $(BIN); packages="$$($(RACING) | grep -v '/planner/fleet$$')"; status=0; \
 	$(RACE) --hide-summary skipped --post-run-command '$(COUNT_AS) race' -- -race -timeout 15m $$packages || status=1; \
 	$(RACE) --post-run-command '$(COUNT_AS) race/fleet' -- -race -timeout 15m -run '$(BESIDE)' ./planner/fleet || status=1; \
@@ -188,7 +188,7 @@ test-race: needs-cc ## run quorate's unit tests with the race detector, of the p
 
 # Here nothing may be skipped: a skipped test means that it was not given what it needs.
 .PHONY: test-integration
-test-integration: build sandbox-binaries ## run the tests that need real control planes, on loopback
+test-integration: build sandbox-binaries ## run the integration tests against real control planes on loopback
 	@mkdir -p $(BIN); $(TOLD); \
 	(cd cmd/internal/e2e/certmanager && go build -o /dev/null .); \
 	trap '$(SANDBOX) down --name $(SHARED)' EXIT; status=0; \
@@ -203,25 +203,25 @@ test-integration: build sandbox-binaries ## run the tests that need real control
 
 # Name servers of others, on loopback.
 .PHONY: test-names
-test-names: ## run the tests against BIND, Knot, PowerDNS, NSD and Unbound, and print what each of them does
-	@mkdir -p $(BIN); .ci/packages names runc || $(call SKIP,the names stage: what it needs is missing); \
+test-names: ## run the DNS tests against BIND, Knot, PowerDNS, NSD and Unbound, and print a compatibility matrix
+	@mkdir -p $(BIN); .ci/packages names runc || $(call SKIP,DNS server tests: missing dependencies); \
 	make --no-print-directory build-sandbox; \
-	$(SANDBOX) build --containers || $(call SKIP,the names stage: CoreDNS could not be built); \
+	$(SANDBOX) build --containers || $(call SKIP,DNS server tests: failed to build CoreDNS); \
 	export QUORATE_COREDNS="$$($(SANDBOX) build --containers --print-path)/coredns" QUORATE_NAMESERVERS=1 QUORATE_MATRIX=$(BIN)/matrix.txt; \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) names all' -- $(call FRESH,"$$QUORATE_COREDNS" $(SERVERS)) -p 2 -parallel 4 -timeout 10m ./dns/...; \
 	[ ! -e $(BIN)/matrix.txt ] || cat $(BIN)/matrix.txt
 
 .PHONY: test-browser
-test-browser: ## look at reports in a browser, on a phone and on a desk (Chromium, npm)
-	@mkdir -p $(BIN); .ci/packages browser || $(call SKIP,the pages in a browser: what they need is missing); \
+test-browser: ## check HTML reports for layout and accessibility at phone and desktop widths (needs Chromium, npm)
+	@mkdir -p $(BIN); .ci/packages browser || $(call SKIP,browser tests: missing dependencies); \
 	QUORATE_BROWSER="$$(command -v chromium)"; QUORATE_AXE="$$(.ci/axe)"; export QUORATE_BROWSER QUORATE_AXE; \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) browser all' -- -count 1 -timeout 10m -run '^TestInABrowser$$' ./cmd/internal/report
 
 .PHONY: test-containers
-test-containers: ## run the tests that need real nodes and containers, in namespaces of their own (Linux, root)
-	@mkdir -p $(BIN); .ci/packages containers || $(call SKIP,the containers stage: what it needs is missing); \
+test-containers: ## run the tests that need real nodes and containers, in isolated namespaces (Linux, root)
+	@mkdir -p $(BIN); .ci/packages containers || $(call SKIP,container tests: missing dependencies); \
 	make --no-print-directory build; \
-	reason="$$($(SANDBOX) preflight --runtime containers 2>&1)" || $(call SKIP,the containers stage: $$(tr '\n' ' ' <<< "$$reason")); \
+	reason="$$($(SANDBOX) preflight --runtime containers 2>&1)" || $(call SKIP,container tests: $$(tr '\n' ' ' <<< "$$reason")); \
 	$(SANDBOX) build --containers; \
 	tools="$$($(SANDBOX) build --containers --print-path)"; \
 	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_COREDNS="$$tools/coredns" QUORATE_KUBECTL="$$tools/kubectl" QUORATE_CONTAINERS=1; \
@@ -230,12 +230,12 @@ test-containers: ## run the tests that need real nodes and containers, in namesp
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/sandbox all' -- $(call FRESH,sandbox busybox) -timeout 20m -run '^TestContainers' .
 
 .PHONY: test-lock
-test-lock: ## check the model of the lock, planner/rollout/lock.pml, with spin (cc)
-	@mkdir -p $(BIN); .ci/packages spin || $(call SKIP,the model of the lock: what it needs is missing); \
+test-lock: ## model-check the deployment lock, planner/rollout/lock.pml, with spin (needs cc)
+	@mkdir -p $(BIN); .ci/packages spin || $(call SKIP,lock model check: missing dependencies); \
 	.ci/lock-model
 
 .PHONY: test-times
-test-times: ## list what each test costs and each stage compiles, in .ci/run from nothing (Linux, over an hour); RECORD=1 keeps it in cmd/internal/times/costs.yaml
+test-times: ## profile test and compile times of an uncached .ci/run (Linux, over an hour); RECORD=1 updates cmd/internal/times/costs.yaml
 	go build -o $(BIN)/times ./cmd/internal/times
 	rm -rf $(BIN)/noted; mkdir -p $(BIN)/noted
 	$(BIN)/times watch $(BIN)/noted/processor & watch=$$!; trap 'kill $$watch' EXIT; status=0; \
@@ -246,11 +246,11 @@ test-times: ## list what each test costs and each stage compiles, in .ci/run fro
 
 BUGS ?= 1
 .PHONY: test-bugs
-test-bugs: ## put BUGS=1 of the faults in cmd/internal/seeded/bugs.yaml into the lock, the guard and the record, and see whether tests find them
+test-bugs: ## inject BUGS=1 bugs from cmd/internal/seeded/bugs.yaml into the lock, safety checks and state code, and verify that tests catch them
 	QUORATE_BUGS=$(BUGS) $(GOTESTSUM) --post-run-command '$(COUNT_AS) bugs all' -- -count 1 -timeout 3h -run TestBugsAreFound ./cmd/internal/seeded
 
 .PHONY: soak
-soak: needs-cc soak-versions ## repeat the randomised tests with many more seeds, after soak-versions: SEEDS=5000 CHECKS=5000 (cc; hours)
+soak: needs-cc soak-versions ## run soak-versions, then the randomised tests with many more seeds: SEEDS=5000 CHECKS=5000 (needs cc; takes hours)
 	.ci/packages spin && .ci/lock-model --all
 	$(MAKE) --no-print-directory dist-check
 	rm -f $(BIN)/figures.txt
@@ -267,16 +267,16 @@ KUBERNETES ?= $(patsubst cmd/sandbox/components/kubernetes-%.mod,%,$(wildcard cm
 STORY      := ^(TestStory|TestPerZone|TestBrokenImage|TestBackToTheFormerImage|TestCorrectedInstallation)$$
 
 .PHONY: soak-stories
-soak-stories: build sandbox-binaries ## run all variants of the end-to-end stories, which `make test-integration` samples: STORIES=TestAdopt
+soak-stories: build sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdopt
 	@mkdir -p $(BIN); $(TOLD); \
 	$(GOTESTSUM) -- -tags soak -parallel 6 -count 1 -timeout 90m "$${without[@]}" -run '$(or $(STORIES),.)' ./cmd/internal/e2e
 
 .PHONY: soak-containers
-soak-containers: ## run all variants of the stories with real containers, which `make test-containers` samples: STORIES=TestDrill
+soak-containers: ## run every variant of the container scenarios (`make test-containers` runs a sample): STORIES=TestDrill
 	@$(MAKE) --no-print-directory test-containers VARIANTS='-tags soak -count 1 -run $(or $(STORIES),.)'
 
 .PHONY: soak-versions
-soak-versions: build ## run whole rollouts on older versions of Kubernetes: KUBERNETES='v1.29 v1.35' (builds each the first time)
+soak-versions: build ## run full rollouts on older Kubernetes versions: KUBERNETES='v1.29 v1.35' (each is built on first use)
 	@mkdir -p $(BIN); status=0; for version in $(KUBERNETES); do \
 		echo "== Kubernetes $$version"; \
 		$(SANDBOX) build --kubernetes "$$version"; \
@@ -292,7 +292,7 @@ fuzz: ## run each fuzz target in turn: FUZZTIME=20s
 	done
 
 .PHONY: bench
-bench: needs-names needs-runc build sandbox-binaries container-binaries ## measure what is promised, beside the tools that people have (15 minutes at most once built); RECORD=1 writes docs/benchmarks.md
+bench: needs-names needs-runc build sandbox-binaries container-binaries ## benchmark quorate against its performance targets and comparable tools (up to 15 minutes once built); RECORD=1 updates docs/benchmarks.md
 	go build -o $(BIN)/bench ./cmd/internal/bench
 	$(BIN)/bench -quorate $(BIN)/quorate -sandbox $(SANDBOX) -version $(VERSION) $(if $(filter 1,$(RECORD)),-record docs/benchmarks.md)
 
@@ -300,16 +300,16 @@ bench: needs-names needs-runc build sandbox-binaries container-binaries ## measu
 bench microbench: export GOGC := 100
 
 .PHONY: bench-build
-bench-build: ## measure how long `make demo`, `make test` and .ci/run take, from nothing and again, into docs/benchmarks.md: WHAT='demo test ci', FETCH=1 (hours)
+bench-build: ## time `make demo`, `make test` and .ci/run with cold and warm caches, and update docs/benchmarks.md: WHAT='demo test ci', FETCH=1 (takes hours)
 	go build -o $(BIN)/bench ./cmd/internal/bench
 	$(BIN)/bench -waits '$(WHAT)' -version $(VERSION) $(if $(filter 1,$(FETCH)),-modules) -record docs/benchmarks.md
 
 .PHONY: microbench
-microbench: ## run the Go benchmarks and keep the results in bin/microbench.txt for benchstat: BENCH=. COUNT=10
+microbench: ## run the Go benchmarks and save the results to bin/microbench.txt for benchstat: BENCH=. COUNT=10
 	@mkdir -p $(BIN)
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./... | tee $(BIN)/microbench.txt
 
-##@ Keep in order
+##@ Maintain
 
 # These read all that a module is built with: a minute for cert-manager, which one short file starts.
 DEEP := staticcheck,govet,unparam,contextcheck,unused,modernize,exhaustive,nolintlint
@@ -322,18 +322,18 @@ lint: ## run golangci-lint, built from source at the version in .tools/lint/go.m
 	done
 
 .PHONY: format
-format: ## rewrite the Go files in the project's format
+format: ## format the Go files
 	@for module in $(MODULES); do (cd $$module && $(LINT) fmt --config $(CURDIR)/.golangci.yml ./...); done
 
 .PHONY: generate generate-check
-generate: ## regenerate everything that is generated, the reference in docs/ too
+generate: ## regenerate all generated files, including the reference in docs/
 	@for module in $(MODULES); do (cd $$module && go generate ./...); done
 
 generate-check: ## fail if a generated file is stale
 	@.ci/unchanged $(MAKE) --no-print-directory generate
 
 .PHONY: pictures
-pictures: needs-terminal needs-browser build sandbox-binaries ## make the terminal captures and pictures of docs/ from real runs (tmux, Chromium)
+pictures: needs-terminal needs-browser build sandbox-binaries ## regenerate the terminal captures and screenshots in docs/ from real runs (needs tmux, Chromium)
 	go build -o $(BIN)/pictures ./cmd/internal/pictures
 	bash docs/terminal/capture.sh
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# The story of one deployment, told with the real binaries: the topology is checked and its rollout rehearsed
-# while Kubernetes is built beside it (the first time), then the rollout goes over three real Kubernetes
-# control planes in a sandbox on this machine, an upgrade and a scale-out after it.
+# Demonstrates quorate on a local sandbox with three real Kubernetes control planes. The script validates the
+# topology and simulates the rollout while Kubernetes is built in the background (first run only). It then
+# installs a simulated CockroachDB and upgrades it.
 #
-#   demo.sh up     tell the story, and leave the sandbox running
-#   demo.sh down   end it and leave nothing behind
+#   demo.sh up     run the demo and leave the sandbox running
+#   demo.sh down   stop the sandbox and delete its files
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -21,8 +21,8 @@ if [[ ${1:-up} == down ]]; then
   exit
 fi
 
-# say prints a heading; run prints a command as a reader would type it, then runs it. Where nobody watches a
-# run live, what it has done is enough: told leaves out what it begins and waits for.
+# say prints a heading. run prints a command, then runs it. told is like run, but when stderr is not a terminal
+# it omits the progress lines of steps that are starting or waiting.
 say() { printf '\n── %s\n' "$*"; }
 run() { printf '\n$ %s\n' "$*"; "$@"; }
 told() {
@@ -30,8 +30,8 @@ told() {
   run "$@" 2>&1 | awk '!/^ *[0-9:]+ +[0-9]+\/[0-9]+ / || /✓/ { print; fflush() }'
 }
 
-# The builder is a process group of its own, so that an interruption reaches the compilers too; they
-# clear away after themselves.
+# The build runs in its own process group, so that an interrupt also reaches the compilers, which then
+# remove their temporary files.
 builder=
 end_builder() {
   if [[ -n $builder ]] && kill -INT -- "-$builder" 2>/dev/null; then wait "$builder" || true; fi
@@ -41,7 +41,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 build() {
-  echo 'sandbox: building it: a minute or two the first time'
+  echo 'sandbox: building bin/sandbox (one or two minutes the first time)'
   nice make --no-print-directory -s -C "$root" build-sandbox
   nice "$sandbox" build --light
 }
@@ -50,7 +50,7 @@ build >"$log" 2>&1 </dev/null &
 builder=$!
 set +m
 
-# built waits for the builder and shows what it says, a line now and then.
+# built waits for the background build and prints its latest log line once a second, if it has changed.
 built() {
   local line shown=
   while kill -0 "$builder" 2>/dev/null; do
@@ -60,7 +60,7 @@ built() {
   done
   if ! wait "$builder"; then
     builder=
-    printf '\nThe sandbox could not be built:\n\n'; tail -n 30 "$log"
+    printf '\nFailed to build the sandbox:\n\n'; tail -n 30 "$log"
     exit 1
   fi
   builder=
@@ -71,66 +71,66 @@ mkdir -p "$work"
 cp "$here/topology.yaml" "$work/topology.yaml"
 cd "$work"
 
-say "One file says what is wanted: nine replicas over three regions. Can its promise be kept?"
+say "Validate the topology: nine replicas in three regions, which must tolerate the loss of one region"
 run quorate validate
 
-say "The whole rollout, rehearsed on a model of the clusters: none is needed yet"
+say "Simulate the rollout (no cluster required)"
 run quorate rehearse
 
-say "Now for real: three Kubernetes clusters in three regions, on this machine"
+say "Start three local Kubernetes clusters, one for each region"
 built
-"$sandbox" down --name demo 2>/dev/null # the story begins with nothing: one that was told before is ended
+"$sandbox" down --name demo 2>/dev/null # remove the sandbox of a previous demo
 run sandbox up --name demo --light --network-policies \
   --cluster usw1=us-west1 \
   --cluster use1=us-east1:us-east1-b,us-east1-c,us-east1-d \
   --cluster euw1=europe-west1:europe-west1-b,europe-west1-c,europe-west1-d
-"$sandbox" db set --name demo --under-replicated-for 200ms >/dev/null # the played database heals faster than a real one
+"$sandbox" db set --name demo --under-replicated-for 200ms >/dev/null # re-replicate faster than a real database
 KUBECONFIG=$("$sandbox" kubeconfig --name demo)
 export KUBECONFIG XDG_STATE_HOME=$work/state
 
-say "Apply shows the plan, then runs it: region by region, then one initialisation"
+say "Install: apply prints the plan, deploys each region, then initialises the database once"
 told quorate apply --auto-approve
 
-say "Every replica has a name that follows its pod; here are those of one region"
+say "List the DNS records of one region: each replica has a stable name that resolves to its current pod IP"
 printf '\n$ quorate dns records | grep "usw1.*IN  A"\n'
 quorate dns records 2>/dev/null | grep 'usw1.*IN  A'
 
-say "An upgrade: one replica at a time over all clusters, the canary first"
+say "Upgrade: one replica at a time across all clusters, starting with the canary"
 run sed -i.before 's/v25.4.0/v25.4.1/' topology.yaml
 told quorate apply --auto-approve
 
-say "What is where now, and what may fail"
+say "Check health and fault tolerance"
 run quorate status
 
 cat <<TXT
 
-── Your turn
+── Next steps
 The clusters are still running. In another shell:
 
   cd $work
   export KUBECONFIG=$KUBECONFIG XDG_STATE_HOME=$work/state PATH=$bin:\$PATH
 
-Lose a region for real, and see what its users notice:
-  quorate drill run region-loss --lose europe-west1 --lasts 20s --watch 5s --write
+Inject a region failure and measure the downtime:
+  quorate drill run region-loss --lose europe-west1 --duration 20s --observe 5s --write
 
-Stop a control plane. To watch it, type the two lines above in a third shell too, then quorate status --watch:
+Stop and restart a control plane. To watch, repeat the cd and export in a third shell and run quorate status --watch:
   sandbox stop euw1 --name demo
   sandbox start euw1 --name demo
 
-Change something. You see what each step risks, and are asked first:
-  quorate scale us-east1=4                         one more replica
-  sed -i.good s/v25.4.1/broken/ topology.yaml      an image that does not exist:
-  quorate apply                                    only the first replica fails
-  quorate rollback                                 it comes back with the former image
+Make a change. quorate shows the fault tolerance during each step and prompts for confirmation:
+  quorate scale us-east1=4                         scale up by one replica
+  sed -i.good s/v25.4.1/broken/ topology.yaml      set an image tag that does not exist
+  quorate apply                                    the rollout stops after the canary fails
+  quorate rollback                                 roll the canary back to the previous image
   mv topology.yaml.good topology.yaml
 
-Look around. These are real API servers, for kubectl too:
-  quorate preflight --probe-image quorate:demo     do the pods of all clusters reach one another?
+Explore the clusters. The API servers are real, so kubectl works too:
+  quorate preflight --probe-image quorate:demo     check pod connectivity between clusters
 
-Install a deployment of your own; the next steps are in $root/docs/guides/first-deployment.md:
+Create your own deployment (see $root/docs/guides/first-deployment.md):
   mkdir ~/shop && cd ~/shop
   quorate init --name shop --dns-zone shop.db.internal --image cockroachdb/cockroach:v25.4.1 --registry registry.example.com
 
-End it and leave nothing behind:
+Stop the sandbox and delete its files:
   make -C $root demo-down
 TXT

@@ -1,5 +1,5 @@
-# Nine CockroachDB replicas over three regions. `make demo` runs this file in a
-# sandbox of three real Kubernetes control planes on this machine.
+# Nine CockroachDB replicas across three regions. `make demo` applies this file
+# to a local sandbox with three real Kubernetes control planes.
 apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata:
@@ -11,7 +11,7 @@ spec:
   resources:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {cpu: 250m, memory: 512Mi}
-  survive: {failure: region, voters: 5}   # five voters over three regions: any region may be lost at rest
+  survive: {failure: region, voters: 5}   # tolerates the loss of one region in steady state
   dns:
     zone: bank.db.example.com
     ttl: 10s
@@ -20,9 +20,9 @@ spec:
   rollout:
     order: [us-west1, us-east1, europe-west1]
     maxUnavailable: 1                     # across all clusters
-    canary: {replicas: 1, soak: 3s}       # short for a demo; minutes for real
+    canary: {replicas: 1, soak: 3s}       # shortened for the demo; use minutes in production
     soak: 1s
-    gateInterval: 1s                      # the profile's 22s for real
+    gateInterval: 1s                      # health check interval; the profile's default is 22s
     timeout: 2m
   regions:
     - name: us-east1

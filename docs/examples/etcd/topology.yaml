@@ -1,21 +1,21 @@
-# Three etcd members, one in each of three regions: any region may be lost at rest, and
-# while a member restarts nothing more. Members find each other by names that a name server
-# inside every cluster answers. `make demo-real` runs this file in a sandbox of three
-# Kubernetes clusters with real nodes and containers on this machine.
+# Three etcd members, one per region. Tolerates the loss of one region in steady state, and
+# no further failure while a member restarts. Members discover each other through a DNS server
+# in every cluster. `make demo-real` applies this file to a local sandbox of three Kubernetes
+# clusters with real nodes and containers.
 apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata:
   name: ledger
 spec:
   profile: etcd
-  image: quorate.test/etcd:v3.6.16        # the sandbox's own; for real, one from your registry
-  membership: dynamic                     # members can come and go, and no empty disk founds a second database
-  storage: {size: 10Gi, className: fast-ssd}   # for etcd's dataQuota (2Gi by default) twice, and its log
+  image: quorate.test/etcd:v3.6.16        # built by the sandbox; in production, use your registry
+  membership: dynamic                     # allows scaling; members with empty volumes never bootstrap a second cluster
+  storage: {size: 10Gi, className: fast-ssd}   # fits twice etcd's dataQuota (default 2Gi) plus the WAL
   resources:
     requests: {cpu: 300m, memory: 256Mi}
     limits: {cpu: 300m, memory: 256Mi}
-  survive: {failure: region, whileUpdating: none}   # every replica votes: two of three are left while one restarts
-  locality: {zone: none}                  # one node in each cluster of the sandbox
+  survive: {failure: region, whileUpdating: none}   # a restart leaves two of three voters, the minimum for quorum
+  locality: {zone: none}                  # each sandbox cluster has a single node
   dns:
     zone: ledger.db.example.com
     ttl: 5s
@@ -27,7 +27,7 @@ spec:
   rollout:
     order: [eu-central, us-east, ap-south]
     maxUnavailable: 1                     # across all clusters
-    canary: {replicas: 1, soak: 3s}       # short for a demo; minutes for real
+    canary: {replicas: 1, soak: 3s}       # shortened for the demo; use minutes in production
     soak: 1s
     gateInterval: 1s
     timeout: 2m
@@ -36,8 +36,8 @@ spec:
       clusters:
         - name: eu1
           replicas: 1
-          dnsServers: [198.18.1.11]       # the name server's: a free address of the low end of the Service range
-          podCIDRs: ["198.18.8.0/21"]     # whom it answers
+          dnsServers: [198.18.1.11]       # ClusterIP of the DNS server: an unused IP at the low end of the Service CIDR
+          podCIDRs: ["198.18.8.0/21"]     # source ranges that may query the DNS server
     - name: us-east
       clusters:
         - name: us1

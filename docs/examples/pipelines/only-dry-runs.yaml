@@ -1,6 +1,6 @@
-# User bank-planner has the rights of `quorate rbac --mode plan`. Kubernetes authorizes a dry run like the write that it tries, so these rights could write.
-# With this, they cannot: all else than a dry run is refused. It takes Kubernetes 1.30 or newer, and goes into every cluster. To ask for one's own
-# rights, as quorate does, is still allowed: no policy concerns that.
+# Restricts the user bank-planner, who has the permissions from `quorate rbac --mode plan`, to dry runs. Kubernetes authorises a dry run like a real
+# write, so RBAC alone would also allow writes. Apply this policy to every cluster (Kubernetes 1.30 or later). quorate can still check its own
+# permissions, because admission policies do not apply to access reviews.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: bank-planner-only-dry-runs}

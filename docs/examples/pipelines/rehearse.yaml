@@ -1,4 +1,4 @@
-# .github/workflows/rehearse.yaml: every Monday, the loss of each region, zone and replica on a model. It needs no cluster and no rights.
+# .github/workflows/rehearse.yaml: simulates the loss of each region, zone and replica every Monday. Requires no cluster access.
 name: rehearse
 on:
   schedule: [{cron: "0 6 * * 1"}]

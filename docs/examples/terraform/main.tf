@@ -1,5 +1,5 @@
-# A deployment of quorate under Terraform or OpenTofu: `apply` installs it, and rolls out every change of its topology; `destroy` takes it out of the
-# clusters and leaves its volumes.
+# Manages a quorate deployment with Terraform or OpenTofu. `terraform apply` installs the database and rolls out topology changes.
+# `terraform destroy` uninstalls it and retains its volumes.
 #
 #   module "bank" {
 #     source     = "./quorate"
@@ -7,26 +7,26 @@
 #     kubeconfig = pathexpand("~/.kube/config")
 #   }
 #
-# Each command begins with exec: an interrupt of Terraform kills the shell, which is quorate then, and the next apply goes on at once.
+# Each command uses exec, so that interrupting Terraform kills quorate instead of only its parent shell. The next apply can then resume immediately.
 
 variable "topology" {
-  description = "the topology file"
+  description = "Path to the topology file."
   type        = string
 }
 
 variable "kubeconfig" {
-  description = "the kubeconfig file with a context for each cluster"
+  description = "Path to a kubeconfig file with a context for each cluster."
   type        = string
 }
 
 variable "quorate" {
-  description = "the program"
+  description = "Name or path of the quorate binary."
   type        = string
   default     = "quorate"
 }
 
 variable "allow_removal" {
-  description = "clusters that this apply may remove or scale down under scale-in protection; pass it with -var for one run"
+  description = "Clusters that this apply may remove or scale down despite scale-in protection. Pass with -var for a single run."
   type        = list(string)
   default     = []
 
@@ -36,7 +36,7 @@ variable "allow_removal" {
   }
 }
 
-# The deployment as a whole. It is replaced by no change, since what is replaced is destroyed first.
+# Represents the installed deployment. It has no replacement triggers, because replacing it would run quorate destroy first.
 resource "terraform_data" "deployment" {
   input = {
     quorate    = var.quorate
@@ -51,7 +51,7 @@ resource "terraform_data" "deployment" {
   }
 }
 
-# One rollout: a changed topology makes another one. Where it fails, or somebody interrupts it, the next `terraform apply` goes on from there.
+# Runs a rollout whenever the topology file changes. If the rollout fails or is interrupted, the next `terraform apply` resumes it.
 resource "terraform_data" "rollout" {
   triggers_replace = [filesha256(var.topology)]
   depends_on       = [terraform_data.deployment]
