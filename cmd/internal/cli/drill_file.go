@@ -99,7 +99,7 @@ func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
 			return fmt.Errorf("field %s must be a single value", name)
 		}
 		if err := flags.Set(flag.Name, v.Value); err != nil {
-			return fmt.Errorf("%s: %q is no right value: %s", name, v.Value, rightValue(flag, v.Value))
+			return fmt.Errorf("%s: invalid value %q: %s", name, v.Value, rightValue(flag, v.Value))
 		}
 	}
 	return nil

@@ -69,7 +69,7 @@ func drillRunCommand(a *app) *cobra.Command {
 		Short: "Inject a failure and measure downtime and recovery",
 		Long: "Inject a real failure into the running database, and measure the downtime until it recovers. TYPE is one of:\n\n" +
 			"    region-loss        stop the replicas in a region, and keep them down\n" +
-			"    zone-loss          stop the replicas in an availability zone, likewise\n" +
+			"    zone-loss          stop the replicas in a zone, and keep them down\n" +
 			"    replica-loss       terminate the process of one replica\n" +
 			"    partition          isolate a region from the other regions\n" +
 			"    dns-loss           block a region's access to all DNS servers\n" +

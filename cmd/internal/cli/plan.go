@@ -95,7 +95,7 @@ func (a planCmd) plan(ctx context.Context, o planOptions) error {
 			return err
 		}
 		if session.Runnable(plan) == nil {
-			fmt.Fprintf(a.err, "the plan is saved; to run it: %s\n", a.applyFile(o.save, overrideFlags(saved.Basis)))
+			fmt.Fprintf(a.err, "plan saved; to apply it, run: %s\n", a.applyFile(o.save, overrideFlags(saved.Basis)))
 		}
 	}
 	if err := cmp.Or(session.Runnable(plan), session.LeftOut(plan)); err != nil {

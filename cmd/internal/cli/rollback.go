@@ -73,8 +73,8 @@ func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way 
 		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run being restored: also remove it from the topology file")
 	}
 	if len(w.Resized) > 0 {
-		plan.Notes = append(plan.Notes, "the replica counts in the topology file differ from the rollback target, and the next apply "+
-			"would restore them; to update the file, run `quorate scale "+strings.Join(w.Resized, " ")+"`")
+		plan.Notes = append(plan.Notes, "the replica counts in the topology file differ from the rollback target, so the next apply "+
+			"would scale the database again; to update the file, run `quorate scale "+strings.Join(w.Resized, " ")+"`")
 	}
 	return planned{w, observed, plan}
 }
@@ -181,7 +181,7 @@ func (a *app) wayBack(ctx context.Context, w *session.Clusters, way regions.WayB
 // goOnBack finishes a rollback that an earlier run began. The command then ends like one that rolled back by itself. A dry run
 // gets the plan that would do so.
 func (a *app) goOnBack(ctx context.Context, w *session.Clusters, way regions.WayBack, how consent) (planned, error) {
-	fmt.Fprintf(a.err, "resuming the unfinished rollback of these pod templates to run %s\n", regions.InLine(way.To.ID))
+	fmt.Fprintf(a.err, "run %s started rolling back this change but did not finish: resuming the rollback\n", regions.InLine(way.To.ID))
 	if how.dryRun {
 		return a.wayBack(ctx, w, way)
 	}
