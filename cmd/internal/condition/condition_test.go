@@ -27,6 +27,21 @@ func TestStatesAreInTheReference(t *testing.T) {
 	}
 }
 
+// Each state has one word, which is in its row of the reference.
+func TestStateWords(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../../docs/reference/states.md")
+	assert.NilError(t, err)
+	for _, code := range Codes() {
+		_, row, _ := strings.Cut(string(page), "\n| `"+string(code)+"` | ")
+		listed, _, _ := strings.Cut(row, " |")
+		for _, tone := range []Tone{Good, Fair, Bad} {
+			word := Word(code, tone)
+			assert.Check(t, len(strings.Fields(word)) == 1 && slices.Contains(strings.Split(listed, ", "), word), "%s: %q", code, word)
+		}
+	}
+}
+
 // The time that is left is only told where it follows from what was seen.
 func TestTimeLeft(t *testing.T) {
 	t.Parallel()

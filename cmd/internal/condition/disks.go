@@ -12,7 +12,7 @@ type Volumes struct {
 
 func sayNoSpace(f Facts) (what, next string) {
 	if f.Run != nil {
-		return f.NoSpace.What + "; a run is at work", ""
+		return f.NoSpace.What + "; a run is in progress", ""
 	}
 	return f.NoSpace.What, f.NoSpace.Next
 }

@@ -22,22 +22,22 @@ func (f Facts) replacing() bool {
 
 func sayReplace(f Facts) (what, next string) {
 	first := f.Replace[0]
-	text := first.Replica + " does not serve: " + first.Why
+	text := first.Replica + " is down: " + first.Why
 	if more := len(f.Replace) - 1; more > 0 {
-		text += fmt.Sprintf("; %d more may have to be replaced", more)
+		text += fmt.Sprintf("; %d more may need replacement", more)
 	}
-	return text + "; " + mayFail(f.MayFail), first.Next
+	return text + "; the database " + tolerance(f.MayFail), first.Next
 }
 
 func sayList(f Facts) (what, next string) {
 	if f.List.Missing {
-		return f.List.What, "`quorate apply` writes it"
+		return f.List.What, "run `quorate apply` to recreate the ConfigMap"
 	}
-	return f.List.What, "`quorate apply` closes it"
+	return f.List.What, "run `quorate apply` to close the member list"
 }
 
 func sayCorrupt(f Facts) (what, next string) {
-	if what = "The database rejects writes: " + f.Corrupt.What; f.Run != nil {
+	if what = "the database rejects writes: " + f.Corrupt.What; f.Run != nil {
 		return what + "; a run is in progress", ""
 	}
 	return what, f.Corrupt.Next

@@ -60,7 +60,7 @@ func states() []state {
 		{NotInstalled, Fair, func(f Facts) bool { return f.Nothing && f.Run == nil }, sayNotInstalled},
 		{Code(Removing), Fair, func(f Facts) bool { return f.runs(Removing) }, sayRun},
 		{Corrupt, Bad, func(f Facts) bool { return f.Corrupt != nil }, sayCorrupt}, // no pod is ready, although there is a quorum
-		{NoQuorum, Bad, func(f Facts) bool { return f.HasData && !f.Certain.Available() }, sayNoQuorum},
+		{NoQuorum, Bad, func(f Facts) bool { return f.HasData && !f.Certain.Available() && !f.runs(Installing) }, sayNoQuorum},
 		{DataGoes, Bad, func(f Facts) bool { return f.Lost != "" }, sayDataGoes},
 		{NoSpace, Bad, func(f Facts) bool { return f.NoSpace != nil }, sayNoSpace},
 		{Exposed, Bad, Facts.exposed, sayExposed},
@@ -111,13 +111,13 @@ func Of(f Facts) (Code, Tone) {
 	return s.code, s.tone
 }
 
-// Say says it in one sentence, with the command that helps where there is one.
-func Say(f Facts) string {
+// Say returns the state's word with a one-sentence summary, and the next step; next is empty if there is none.
+func Say(f Facts) (summary, next string) {
 	what, next := f.state().say(f)
 	if next != "" {
-		return regions.OneLine(what + ". Next: " + next + ".")
+		next = regions.OneLine("Next: " + next + ".")
 	}
-	return regions.OneLine(what + ".")
+	return regions.OneLine(Word(Of(f)) + ": " + what + "."), next
 }
 
 func (f Facts) state() state {

@@ -10,28 +10,28 @@ import (
 )
 
 func sayWrong(f Facts) (what, next string) {
-	return "What is shown may be about something else: " + strings.TrimSuffix(f.Wrong, "."), ""
+	return "this status may describe a different deployment: " + strings.TrimSuffix(f.Wrong, "."), ""
 }
 
 func sayUnknown(f Facts) (what, next string) {
-	return "Nobody knows how it is: no cluster answers", reach(f)
+	return "all clusters are unreachable", reach(f)
 }
 
 // reach is how to find out why a cluster does not answer.
 func reach(f Facts) string {
-	return "`kubectl --context " + f.Silent[0].Context + " get --raw /readyz` shows why"
+	return "check the API server with `kubectl --context " + f.Silent[0].Context + " get --raw /readyz`"
 }
 
 func sayNotInstalled(Facts) (what, next string) {
-	return "Not installed yet: `quorate apply` installs it", ""
+	return "the deployment does not exist in any cluster", "run `quorate apply` to install it"
 }
 
 func sayNoQuorum(f Facts) (what, next string) {
-	return "The database has no quorum: " + f.reasons(), f.remedy()
+	return "the database has no quorum: " + f.reasons(), f.remedy()
 }
 
 func sayDataGoes(f Facts) (what, next string) {
-	return f.Lost, "`quorate plan` says what to do"
+	return f.Lost, "run `quorate plan` for recovery steps"
 }
 
 func sayExposed(f Facts) (what, next string) {
@@ -39,54 +39,54 @@ func sayExposed(f Facts) (what, next string) {
 	if f.Run != nil {
 		promise = f.WhileUpdating
 	}
-	text := fmt.Sprintf("A %s can no longer be lost: %s", promise, f.reasons())
+	text := fmt.Sprintf("the database no longer tolerates the loss of a %s: %s", promise, f.reasons())
 	if len(f.Down)+len(f.Replace)+len(f.Evacuated) == 0 { // nothing has failed, so perhaps it never could
-		text = fmt.Sprintf("A %s cannot be lost now: %s", promise, f.reasons())
+		text = fmt.Sprintf("the database does not tolerate the loss of a %s: %s", promise, f.reasons())
 	}
 	if f.Run != nil {
-		text += "; the run at work waits until it can"
+		text += "; the current run is waiting for fault tolerance to recover"
 	}
 	return text, f.remedy()
 }
 
 func saySilent(f Facts) (what, next string) {
 	var names []string
-	n, whose := 0, "its"
+	n, whose, noun := 0, "its", "cluster "
 	for _, s := range f.Silent {
 		names, n = append(names, s.Cluster), n+s.Replicas
 	}
 	if len(names) > 1 {
-		whose = "their"
+		whose, noun = "their", "clusters "
 	}
-	text := enumerate(names, "does not answer", "do not answer")
+	text := noun + enumerate(names, "is unreachable", "are unreachable")
 	switch {
 	case !f.HasData:
 		return text, reach(f)
 	case !f.MayFail.Available():
-		text += fmt.Sprintf(", and without %s there is no quorum", replicas(whose, n))
+		text += fmt.Sprintf("; with %s counted as down, the database has no quorum", replicas(whose, n))
 	default:
-		text += fmt.Sprintf(": without %s %s", replicas(whose, n), mayFail(f.MayFail))
+		text += fmt.Sprintf("; with %s counted as down, the database %s", replicas(whose, n), tolerance(f.MayFail))
 	}
 	if len(f.Down) > 0 {
 		text += "; " + f.down()
 	}
 	if f.Restorations != "" {
-		return text, f.Restorations
+		return text, f.restore()
 	}
 	return text, reach(f)
 }
 
 func sayDown(f Facts) (what, next string) {
-	return f.down() + "; " + mayFail(f.MayFail), f.remedy()
+	return f.down() + "; the database " + tolerance(f.MayFail), f.remedy()
 }
 
 func sayEvacuated(f Facts) (what, next string) {
 	e := f.Evacuated[0]
-	text := fmt.Sprintf("Region %s is evacuated since %s", e.Region, When(e.Since, f.Now))
+	text := fmt.Sprintf("region %s was evacuated at %s", e.Region, When(e.Since, f.Now))
 	if f.HasData {
-		text += "; " + mayFail(f.MayFail)
+		text += "; the database " + tolerance(f.MayFail)
 	}
-	return text, "`quorate region restore " + e.Region + "` brings it back"
+	return text, "run `quorate region restore " + e.Region + "` to start its replicas again"
 }
 
 func sayOther(f Facts) (what, next string) {
@@ -94,40 +94,42 @@ func sayOther(f Facts) (what, next string) {
 }
 
 func sayPaused(f Facts) (what, next string) {
-	return f.ready() + ", and " + f.Paused, "`quorate resume` lets runs go on"
+	return f.ready() + "; " + f.Paused, "run `quorate resume` to let runs continue"
 }
 
 func sayOutdated(f Facts) (what, next string) {
 	switch {
 	case f.Outdated > 0:
-		return fmt.Sprintf("%d of %d replicas run something older than is wanted", f.Outdated, f.Wanted), "`quorate apply` updates them"
+		return fmt.Sprintf("%d/%d replicas run an outdated pod template", f.Outdated, f.Wanted), "run `quorate apply` to update them"
 	case len(f.Missing) > 0:
-		return f.missing(), "`quorate apply` starts the others"
+		return f.missing(), "run `quorate apply` to start the missing replicas"
 	}
-	return f.ready(), "`quorate plan` shows what a run would do"
+	return f.ready(), "run `quorate plan` to see the pending changes"
 }
 
 func sayUnseen(f Facts) (what, next string) {
-	return f.ready() + ", and " + mayFail(f.MayFail) + "; " + f.NotLookedAt, ""
+	return f.ready() + "; " + tolerance(f.MayFail) + "; " + f.NotLookedAt, ""
 }
 
 func sayWell(f Facts) (what, next string) {
-	text := "All well: " + f.ready()
+	text := f.ready()
 	if f.MayFail.Strongest() != regions.FailureNone {
-		text += ", and " + mayFail(f.MayFail)
+		text += "; " + tolerance(f.MayFail)
 	}
 	return text, ""
 }
 
-func (f Facts) ready() string { return fmt.Sprintf("%d of %d replicas are ready", f.Ready, f.Wanted) }
+func (f Facts) ready() string { return fmt.Sprintf("%d/%d replicas ready", f.Ready, f.Wanted) }
 
-// mayFail says what could be lost now.
-func mayFail(e regions.Exposure) string {
+// tolerance is a predicate for the database: the largest failure that it tolerates now.
+func tolerance(e regions.Exposure) string {
 	if strongest := e.Strongest(); strongest != regions.FailureNone {
-		return "any " + string(strongest) + " may fail"
+		return "tolerates the loss of one " + string(strongest)
 	}
-	return "nothing more may fail"
+	return "tolerates no further failure"
 }
+
+func (f Facts) restore() string { return "restore the evacuated replicas with " + f.Restorations }
 
 // reasons says why less is survived than could be.
 func (f Facts) reasons() string {
@@ -149,9 +151,9 @@ func (f Facts) reasons() string {
 	if len(out) > 0 {
 		return strings.Join(out, ", and ")
 	}
-	text := "all replicas are ready, but not spread widely enough"
+	text := "all replicas are ready, but they span too few failure domains"
 	if f.Rule != "" {
-		text += ", counted with " + f.Rule
+		text += " (based on " + f.Rule + ")"
 	}
 	return text
 }
@@ -174,7 +176,7 @@ func (f Facts) down() string {
 	}
 	text := enumerate(names, "is down", "are down")
 	if !first.IsZero() {
-		text += " since " + When(first, f.Now)
+		text = enumerate(names, "has", "have") + " been down since " + When(first, f.Now)
 	}
 	if why := f.Down[0].Why; len(f.Down) == 1 && why != "" {
 		text += " (" + regions.InLine(why) + ")"
@@ -188,7 +190,7 @@ func (f Facts) missing() string {
 		out = append(out, fmt.Sprintf("%s has %d of %d replicas", m.Cluster, m.Have, m.Wanted))
 	}
 	if more := len(out) - shownDown; more > 1 {
-		out = append(out[:shownDown], fmt.Sprintf("so it is in %d more clusters", more))
+		out = append(out[:shownDown], fmt.Sprintf("%d more clusters are missing replicas", more))
 	}
 	return strings.Join(out, ", ")
 }
@@ -199,9 +201,9 @@ func (f Facts) remedy() string {
 	case f.Run != nil:
 		return "" // it waits until it may go on
 	case f.Restorations != "":
-		return f.Restorations
+		return f.restore()
 	case f.List != nil && f.List.Missing:
-		return "`quorate apply` writes the list of members, which is missing"
+		return "run `quorate apply` to recreate the missing member list ConfigMap"
 	case f.replacing():
 		return f.Replace[0].Next
 	case f.Left != nil && f.Left.Moves:
@@ -209,16 +211,16 @@ func (f Facts) remedy() string {
 	case f.leftVolumes():
 		return f.Volumes.Next
 	case f.WayBack:
-		return "`quorate rollback` puts back what ran before; or mend the cause, then " + f.Left.next()
+		return "run `quorate rollback` to revert the failed run, or fix the cause and " + f.Left.next()
 	case f.Left != nil:
-		return "mend the cause, then " + f.Left.next()
+		return "fix the cause, then " + f.Left.next()
 	case len(f.Down) == 1 && f.Down[0].Hangs:
-		return "`quorate restart " + f.Down[0].Replica + "` if it hangs"
+		return "if the replica is stuck, run `quorate restart " + f.Down[0].Replica + "`"
 	}
 	if look := f.look(); look != "" {
-		return "`" + look + "` shows why"
+		return "find the cause with `" + look + "`"
 	}
-	return "`quorate plan` shows what a run would do about it"
+	return "run `quorate plan` to see the proposed repair"
 }
 
 // look returns the command that shows why replicas are down, if no run can do anything about it: they are there, and as they are wanted.

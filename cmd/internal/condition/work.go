@@ -1,45 +1,43 @@
 package condition
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"quorate.dev/quorate/regions"
 )
 
-// workWords says each kind of work while it is done, and as a thing that ended early. {about} stands for what it is about.
-func workWords() map[Work][2]string {
-	return map[Work][2]string{
-		Installing: {"Installing", "The installation"},
-		Updating:   {"Updating", "The update"},
-		Adding:     {"Adding replicas", "The addition of replicas"},
-		Shrinking:  {"Removing replicas", "The removal of replicas"},
-		Replacing:  {"Replacing{about}", "The replacement{about}"},
-		Resizing:   {"Changing the volumes", "The change of the volumes"},
-		Restarting: {"Restarting{about}", "The restart{about}"},
-		Renewing:   {"Giving the replicas certificates", "The change of certificates"},
-		Evacuating: {"Emptying{about}", "The evacuation{about}"},
-		Restoring:  {"Bringing back{about}", "The return{about}"},
-		Drilling:   {"Drill:{about}", "The drill"},
-		Removing:   {"Removing the deployment", "The removal"},
-		Changing:   {"A run is at work", "The last run"},
+// workNouns names each kind of work. {about} stands for what it is about.
+func workNouns() map[Work]string {
+	return map[Work]string{
+		Installing: "installation",
+		Updating:   "rolling update",
+		Adding:     "scale-up",
+		Shrinking:  "scale-down",
+		Replacing:  "replacement{about}",
+		Resizing:   "volume change",
+		Restarting: "restart{about}",
+		Renewing:   "certificate renewal",
+		Evacuating: "evacuation{about}",
+		Restoring:  "restoration{about}",
+		Drilling:   "drill{about}",
+		Removing:   "removal of the deployment",
+		Changing:   "run",
 	}
 }
 
-// title says what the run is, at work or ended.
-func (r Run) title(ended int) string {
-	words, known := workWords()[r.Work]
-	if !known {
-		words = workWords()[Changing]
-	}
+// title names the run.
+func (r Run) title() string {
 	about := ""
-	if r.Where != "" {
-		about = " " + regions.InLine(r.Where)
-		if ended == 1 {
-			about = " of" + about
-		}
+	switch {
+	case r.Where == "":
+	case r.Work == Drilling:
+		about = ` "` + regions.InLine(r.Where) + `"`
+	default:
+		about = " of " + regions.InLine(r.Where)
 	}
-	return strings.Replace(words[ended], "{about}", about, 1)
+	return strings.Replace(cmp.Or(workNouns()[r.Work], workNouns()[Changing]), "{about}", about, 1)
 }
 
 // far says how many replicas are done; empty where that cannot be seen.
@@ -47,21 +45,21 @@ func (r Run) far(before string) string {
 	if r.Total == 0 {
 		return ""
 	}
-	return before + fmt.Sprintf("%d of %d replicas done", r.Done, r.Total)
+	return before + fmt.Sprintf("%d/%d replicas done", r.Done, r.Total)
 }
 
 func sayRun(f Facts) (what, next string) {
 	r := *f.Run
-	text := r.title(0)
+	text := r.title() + " in progress"
 	if r.Who != "" {
-		text += " (" + regions.InLine(r.Who) + ")"
+		text += " (started by " + regions.InLine(r.Who) + ")"
 	}
-	text += r.far(": ")
+	text += r.far("; ")
 	if r.Now != "" {
-		text += ": " + r.Now
+		text += "; " + r.Now
 	}
 	if f.Paused != "" {
-		return text + "; it waits, since " + f.Paused, "`quorate resume` lets it go on"
+		return text + "; the run is waiting because " + f.Paused, "run `quorate resume` to continue"
 	}
 	if left, known := r.left(f.Now); known {
 		text += ", " + roughly(left) + " left"
@@ -71,14 +69,14 @@ func sayRun(f Facts) (what, next string) {
 
 func sayLeft(f Facts) (what, next string) {
 	r := *f.Left
-	text := r.title(1) + " " + r.How
+	text := "the " + r.title() + " " + r.How
 	if !r.Ended.IsZero() {
 		text += " at " + When(r.Ended, f.Now)
 	}
 	if r.Now != "" {
 		text += "; " + r.Now
 	}
-	if text += r.far(", with "); len(f.Down) > 0 {
+	if text += r.far("; "); len(f.Down) > 0 {
 		text += "; " + f.down()
 	}
 	if f.leftVolumes() { // a rollback would leave them as they are
@@ -88,7 +86,7 @@ func sayLeft(f Facts) (what, next string) {
 		return text, f.remedy()
 	}
 	if r.OnlyLock != "" {
-		return text, r.next() + "; if that has nothing to do, `quorate unlock " + r.OnlyLock + "` frees the lock"
+		return text, r.next() + "; if it reports no changes, release the lock with `quorate unlock " + r.OnlyLock + "`"
 	}
 	return text, r.next()
 }
@@ -96,7 +94,7 @@ func sayLeft(f Facts) (what, next string) {
 // next is the command that goes on with a run.
 func (r *Run) next() string {
 	if r == nil || r.Next == "" {
-		return "`quorate apply` goes on"
+		return "run `quorate apply` to resume"
 	}
-	return "`" + r.Next + "` goes on"
+	return "run `" + r.Next + "` to resume"
 }

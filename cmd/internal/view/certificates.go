@@ -58,7 +58,8 @@ func (c Certificates) Text(w io.Writer) {
 	}
 	plainTable(w, rows)
 	for _, c := range c.Waiting {
-		fmt.Fprintf(w, "%s: cert-manager has newer certificates since %s; those of the replicas do until %s\n", c.Cluster,
+		fmt.Fprintf(w, "%s: cert-manager renewed the certificates on %s, but the replicas still use the previous ones, which expire on "+
+			"%s\n", c.Cluster,
 			c.Since.Format(time.DateOnly), c.Expires.Format(time.DateOnly))
 	}
 }
@@ -110,17 +111,18 @@ func certificateStatus(t *regions.Topology, states []regions.ClusterState) *Cert
 	}
 	out := &CertificateStatus{
 		Cluster: first.Cluster, Expires: first.At.UTC(), Authority: first.Authority, Waiting: waiting,
-		Warning: planner.RenewsItself(t, states), advice: "`quorate apply` issues new ones",
+		Warning: planner.RenewsItself(t, states), advice: "run `quorate apply` to renew them",
 	}
 	switch {
 	case !waiting.IsZero():
-		out.advice = "cert-manager has newer ones since " + waiting.Format(time.DateOnly) + ": `quorate certs renew` hands them on"
+		out.advice = "cert-manager renewed them on " + waiting.Format(time.DateOnly) + "; run `quorate certs renew` to distribute the " +
+			"new certificates"
 	case !t.IssuesCertificates() && first.Authority != "":
 		out.advice = planner.HowToRenew(t, first.Cluster)
 	case !t.IssuesCertificates():
-		out.advice = "once they are renewed, `quorate apply` has the replicas use them"
+		out.advice = "renew them, then run `quorate apply` to load them into the replicas"
 	case first.Authority != "":
-		out.advice = "replace it with `quorate certs rotate --ca`"
+		out.advice = "rotate the CA with `quorate certs rotate --ca`"
 	}
 	return out
 }
@@ -157,20 +159,20 @@ func (c *CertificateStatus) line(now time.Time) string {
 	}
 	early, why := warnedBefore, "; "
 	if c.Authority != "" {
-		early, why = authorityWarnedBefore, ", since their authority "+regions.InLine(c.Authority)+" does; "
+		early, why = authorityWarnedBefore, ", together with their CA "+regions.InLine(c.Authority)+"; "
 	}
 	switch {
 	case c.Problem != "":
-		return "Certificates: the replicas of " + c.Cluster + " do not get theirs: " + c.Problem + "; " + c.advice
+		return "the replicas in " + c.Cluster + " cannot mount their certificates: " + c.Problem + "; " + c.advice
 	case c.Expires.Sub(now) > early && c.Waiting.IsZero():
 		if c.Warning != "" {
-			return "Certificates: " + regions.OneLine(c.Warning)
+			return regions.OneLine(c.Warning)
 		}
 		return ""
 	case c.Expires.Before(now):
-		return "Certificates: those of " + c.Cluster + " ended " + c.Expires.Format(time.DateOnly) + why + c.advice
+		return "the certificates in " + c.Cluster + " expired on " + c.Expires.Format(time.DateOnly) + why + c.advice
 	}
-	return "Certificates: those of " + c.Cluster + " end " + c.Expires.Format(time.DateOnly) + why + c.advice
+	return "the certificates in " + c.Cluster + " expire on " + c.Expires.Format(time.DateOnly) + why + c.advice
 }
 
 // JSON prints one document.

@@ -14,16 +14,16 @@ import (
 
 // Expected says how the loss ended on the model.
 func Expected(out io.Writer, style Style, o fleet.Outcome) {
-	style.text(out, "Expected, after the same on a model: "+Service(o), 0)
+	style.text(out, "Simulated result: "+Service(o), 0)
 }
 
 // Course says how a plan went on the model.
 func Course(out io.Writer, style Style, c fleet.Course) {
-	text := "the database has a quorum all the while"
+	text := "the database keeps quorum throughout"
 	if c.Outage > 0 {
-		text = "the database has no quorum for " + Briefly(c.Outage)
+		text = "the database loses quorum for " + Briefly(c.Outage)
 	}
-	style.text(out, "Expected, after the same on a model: it takes "+Briefly(c.Took)+", and "+text+".", 0)
+	style.text(out, "Simulated result: the run takes "+Briefly(c.Took)+", and "+text+".", 0)
 }
 
 // Drill prints a drill in one sentence, the verdict on it, the reasons, and what each probe saw.
@@ -55,7 +55,7 @@ func Drill(t Terms, sentence string, verdict drill.Verdict, reasons []string, fo
 	if writes := Writes(found.Writes); writes != "" {
 		t.Style.text(t.Out, "Writes: "+writes+".", 0)
 	}
-	rows := [][]string{{"ASKED", "FROM", "QUESTIONS", "WITHOUT AN ANSWER", "WHY"}}
+	rows := [][]string{{"PROBE", "FROM", "SAMPLES", "DOWNTIME", "ERROR"}}
 	for _, a := range found.Accounts {
 		from := a.From
 		if from == "" {
@@ -68,7 +68,7 @@ func Drill(t Terms, sentence string, verdict drill.Verdict, reasons []string, fo
 			rows = append(rows, []string{a.Probe, from, fmt.Sprint(a.Samples), Lasted(o), o.Error})
 		}
 	}
-	t.Style.table(t.Out, rows)
+	t.Style.headedTable(t.Out, "  ", rows)
 }
 
 func (s Style) verdict(verdict, text string) string {
@@ -84,23 +84,23 @@ func Writes(w *drill.Writes) string {
 	case w == nil:
 		return ""
 	case w.Unread != "":
-		return fmt.Sprintf("%d were acknowledged, and nobody knows which are gone: %s", w.Acknowledged, w.Unread)
+		return fmt.Sprintf("%d acknowledged; could not check for lost writes: %s", w.Acknowledged, w.Unread)
 	case w.Acknowledged == 0:
-		return "none was acknowledged"
+		return "none acknowledged"
 	case w.Lost == 0:
-		return fmt.Sprintf("%d were acknowledged, and all of them are there", w.Acknowledged)
+		return fmt.Sprintf("%d acknowledged, none lost", w.Acknowledged)
 	}
-	return fmt.Sprintf("%d were acknowledged, and %d of them are gone", w.Acknowledged, w.Lost)
+	return fmt.Sprintf("%d acknowledged, %d lost", w.Acknowledged, w.Lost)
 }
 
 // Unseen says how long an outage may have been at most, if a probe saw none.
-func Unseen(a drill.Account) string { return "never, or for less than " + AtMost(a.Unseen) }
+func Unseen(a drill.Account) string { return "none observed (resolution " + AtMost(a.Unseen) + ")" }
 
 // Lasted says how long there was no answer, as precisely as that is known.
 func Lasted(o drill.Outage) string {
 	most, known := o.Most()
 	if !known {
-		return "for more than " + AtLeast(o.Least())
+		return "more than " + AtLeast(o.Least())
 	}
 	return AtLeast(o.Least()) + " to " + AtMost(most)
 }

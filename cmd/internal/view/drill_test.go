@@ -38,6 +38,8 @@ func TestDrillsInOneSentence(t *testing.T) {
 		terms := Terms{Out: &out, Style: Style{Width: width}}
 		Drill(terms, sentence, drill.Passed, nil, found)
 		fmt.Fprintln(&out)
+		Drills(terms, []regions.DrillRecord{record})
+		fmt.Fprintln(&out)
 		DrillTrends(terms, sentence, drill.Trends([]regions.DrillRecord{record}))
 		golden.Assert(t, out.String(), fmt.Sprintf("drill-%d.golden", width))
 	}

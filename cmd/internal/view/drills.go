@@ -11,14 +11,14 @@ import (
 
 // Drills prints the drills that the clusters have recorded, the latest first.
 func Drills(t Terms, known []regions.DrillRecord) {
-	rows := [][]string{{"WHEN", "DRILL", "LOST", "VERDICT", "ANSWERS AGAIN", "AIM", "WRITES LOST", "RUN"}}
+	rows := [][]string{{"STARTED (UTC)", "DRILL", "TARGET", "RESULT", "RECOVERY TIME", "OBJECTIVE", "LOST WRITES", "RUN"}}
 	for _, d := range known {
-		lost := ""
+		lost := "not checked"
 		if d.WritesLost != nil {
 			lost = fmt.Sprint(*d.WritesLost)
 		}
 		rows = append(rows, []string{
-			d.Began.UTC().Format(time.RFC3339), d.Drill, d.Lost, t.Style.verdict(d.Verdict, d.Verdict), again(d), d.Aim.String(),
+			tableTime(d.Began), d.Drill, d.Lost, t.Style.verdict(d.Verdict, d.Verdict), again(d), d.Aim.String(),
 			lost, d.Run,
 		})
 	}
@@ -34,9 +34,9 @@ func (t Terms) onRecord(all any, rows [][]string) {
 	case t.JSON:
 		_ = document(t.Out, all) // a lost output is noticed at the command's end
 	case len(rows) == 1:
-		t.Style.text(t.Out, "No drill is on record.", 0)
+		t.Style.text(t.Out, "No drills recorded.", 0)
 	default:
-		t.Style.table(t.Out, rows)
+		t.Style.headedTable(t.Out, "  ", rows)
 	}
 }
 
@@ -44,24 +44,24 @@ func (t Terms) onRecord(all any, rows [][]string) {
 func again(d regions.DrillRecord) string {
 	switch {
 	case d.Never:
-		return "not everywhere"
+		return "not recovered"
 	case d.Most == 0:
-		return "no outage seen"
+		return "no downtime observed"
 	}
-	return "after " + AtLeast(d.Least) + " to " + AtMost(d.Most)
+	return AtLeast(d.Least) + " to " + AtMost(d.Most)
 }
 
 // DrillTrends prints the latest drill in one sentence, and a line for each kind of drill.
 func DrillTrends(t Terms, sentence string, trends []drill.Trend) {
-	rows := [][]string{{"DRILL", "LOST", "PASSED", "LATEST", "ANSWERS AGAIN", "BEFORE THAT", "TREND"}}
+	rows := [][]string{{"DRILL", "TARGET", "PASSED", "LATEST (UTC)", "RECOVERY TIME", "EARLIER MEDIAN", "TREND"}}
 	for _, trend := range trends {
 		before := ""
 		if trend.Before != nil {
-			before = "after " + AtMost(*trend.Before) + " or less"
+			before = "up to " + AtMost(*trend.Before)
 		}
 		latest := trend.Latest
 		rows = append(rows, []string{
-			trend.Drill, trend.Lost, fmt.Sprintf("%d of %d", trend.Passed, trend.Runs), latest.Began.UTC().Format(time.DateOnly),
+			trend.Drill, trend.Lost, fmt.Sprintf("%d of %d", trend.Passed, trend.Runs), tableTime(latest.Began),
 			again(latest), before, direction(trend),
 		})
 	}
@@ -84,9 +84,9 @@ func direction(t drill.Trend) string {
 	case t.Before == nil:
 		return ""
 	case t.Latest.Never || t.Latest.Least > *t.Before+same:
-		return "later"
+		return "slower"
 	case t.Latest.Most < *t.Before-same:
-		return "sooner"
+		return "faster"
 	}
-	return "as before"
+	return "unchanged"
 }

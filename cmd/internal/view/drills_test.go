@@ -19,18 +19,18 @@ func TestDirection(t *testing.T) {
 		latest regions.DrillRecord
 	}{
 		"":          {nil, regions.DrillRecord{Least: 9 * second, Most: 10 * second}},
-		"later":     {new(5 * second), regions.DrillRecord{Least: 8 * second, Most: 10 * second}},
-		"as before": {new(5 * second), regions.DrillRecord{Least: 6 * second, Most: 10 * second}},
-		"sooner":    {new(5 * second), regions.DrillRecord{Least: second, Most: 2 * second}},
+		"slower":    {new(5 * second), regions.DrillRecord{Least: 8 * second, Most: 10 * second}},
+		"unchanged": {new(5 * second), regions.DrillRecord{Least: 6 * second, Most: 10 * second}},
+		"faster":    {new(5 * second), regions.DrillRecord{Least: second, Most: 2 * second}},
 	} {
 		assert.Equal(t, direction(drill.Trend{Before: test.before, Latest: test.latest}), want)
 	}
-	assert.Equal(t, direction(drill.Trend{Before: new(5 * second), Latest: regions.DrillRecord{Never: true}}), "later")
+	assert.Equal(t, direction(drill.Trend{Before: new(5 * second), Latest: regions.DrillRecord{Never: true}}), "slower")
 }
 
 // Bounds that are shown contain what was measured.
 func TestBoundsAreRoundedOutwards(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, Unseen(drill.Account{Unseen: 2130 * time.Millisecond}), "never, or for less than 2.2s")
-	assert.Equal(t, again(regions.DrillRecord{Least: 2190 * time.Millisecond, Most: 3010 * time.Millisecond}), "after 2.1s to 3.1s")
+	assert.Equal(t, Unseen(drill.Account{Unseen: 2130 * time.Millisecond}), "none observed (resolution 2.2s)")
+	assert.Equal(t, again(regions.DrillRecord{Least: 2190 * time.Millisecond, Most: 3010 * time.Millisecond}), "2.1s to 3.1s")
 }

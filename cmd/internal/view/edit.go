@@ -18,7 +18,7 @@ type Edit struct {
 
 // EditText prints an edit for people: the numbers, then the lines of the file.
 func EditText(w io.Writer, s Style, e Edit) {
-	fmt.Fprintln(w, s.paint(bold, "Edit of "+e.File))
+	fmt.Fprintln(w, s.paint(bold, "Changes to "+e.File))
 	rows := make([][]string, 0, len(e.Replicas))
 	for _, c := range e.Replicas {
 		name := c.Cluster
@@ -27,7 +27,7 @@ func EditText(w io.Writer, s Style, e Edit) {
 		}
 		text := fmt.Sprintf("%d → %d replicas", c.Before, c.After)
 		if c.Before == c.After {
-			text = fmt.Sprintf("%d replicas already", c.After)
+			text = fmt.Sprintf("%d replicas (unchanged)", c.After)
 		}
 		rows = append(rows, []string{name, text})
 	}

@@ -17,9 +17,9 @@ func (s Style) mayFail(step planner.Step, after *regions.Exposure) string {
 		return s.survives(step.Exposure, after)
 	}
 	if !step.Exposure.Available() {
-		return s.paint(red, "afterwards no quorum")
+		return s.paint(red, "no quorum after this step")
 	}
-	return "afterwards " + s.survives(step.Exposure, nil)
+	return "fault tolerance afterwards: " + s.failureDomain(*step.Exposure)
 }
 
 // Afterwards says what may fail once members have come or gone. It is empty if the plan has no step that changes their number.
@@ -32,20 +32,25 @@ func Afterwards(p *planner.Plan) string {
 	return ""
 }
 
-// survives says what can be lost during a step, and what after it, if that is more: in the words in which people say it aloud.
+// survives names the largest failure that is tolerated during a step, and the one after it if that is larger.
 func (s Style) survives(during, after *regions.Exposure) string {
 	if during == nil {
 		return ""
 	}
-	text, more := "can lose a "+string(during.Strongest()), ", afterwards a "
-	switch {
-	case !during.Available():
-		text, more = s.paint(red, "no quorum meanwhile"), ", afterwards can lose a "
-	case during.Strongest() == regions.FailureNone:
-		text = s.paint(yellow, "can lose nothing more")
+	text, more := "fault tolerance: "+s.failureDomain(*during), " (afterwards: "
+	if !during.Available() {
+		text, more = s.paint(red, "no quorum during this step"), " (fault tolerance afterwards: "
 	}
 	if after == nil || after.Strongest() == regions.FailureNone || during.Survives[after.Strongest()] {
 		return text
 	}
-	return text + more + string(after.Strongest())
+	return text + more + string(after.Strongest()) + ")"
+}
+
+// failureDomain returns region, zone, node or none.
+func (s Style) failureDomain(e regions.Exposure) string {
+	if e.Strongest() == regions.FailureNone {
+		return s.paint(yellow, "none")
+	}
+	return string(e.Strongest())
 }

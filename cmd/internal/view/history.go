@@ -116,22 +116,22 @@ func (h History) JSON(w io.Writer) error { return document(w, h) }
 // Text prints one line per run.
 func (h History) Text(w io.Writer, style Style) {
 	if len(h.Runs) == 0 {
-		fmt.Fprintf(w, "No run of %s is on record.\n", h.Deployment)
+		fmt.Fprintf(w, "No runs recorded for %s.\n", h.Deployment)
 		return
 	}
-	rows := [][]string{{"RUN", "STARTED (UTC)", "TOOK", "END", "WHO CHANGED WHAT"}}
+	rows := [][]string{{"RUN", "STARTED (UTC)", "DURATION", "STATUS", "CHANGES"}}
 	for _, r := range h.Runs {
 		rows = append(rows, []string{
-			told(r.ID), r.Started.Format("2006-01-02 15:04"), r.took(), r.state(style, "%d/%d"), r.what(),
+			told(r.ID), tableTime(r.Started), r.took(), r.state(style, "%d/%d"), r.what(),
 		})
 	}
-	style.table(w, rows)
+	style.headedTable(w, "  ", rows)
 }
 
 // shownChanges is how many changes of a run fit beside others.
 const shownChanges = 3
 
-// what says who set out to change what; where that is not known, by which command.
+// what says what the run set out to change, and who started it; where that is not known, by which command.
 func (r Run) what() string {
 	what := told(r.Command)
 	if len(r.Changes) > 0 {
@@ -140,7 +140,7 @@ func (r Run) what() string {
 	if r.Who == "" {
 		return what
 	}
-	return strings.TrimSuffix(told(r.Who)+": "+what, ": ")
+	return strings.TrimSpace(what + " (by " + told(r.Who) + ")")
 }
 
 // Detail prints everything that is known about one run.
@@ -149,27 +149,27 @@ func (r Run) Detail(w io.Writer, style Style) {
 	began := fmt.Sprintf("%s by %s", r.Started.Format(time.DateTime+" UTC"), told(r.Who))
 	steps := fmt.Sprintf("%d of %d done", r.Done, r.Steps)
 	if r.Step != "" {
-		steps += "; the last one that began is " + told(r.Step)
+		steps += "; last step started: " + told(r.Step)
 	}
 	heard := ""
 	if r.State == "dead" {
-		heard = r.Told.Format(time.DateTime+" UTC") + "; the same command continues"
+		heard = r.Told.Format(time.DateTime+" UTC") + "; re-run the same command to resume"
 	}
 	var rows [][]string
 	for _, row := range [][]string{
-		{"started", began},
-		{"took", r.took()},
-		{"command", told(r.Command)},
-		{"changes", r.Changed},
-		{"not started", regions.Brief(r.NotStarted, len(r.NotStarted))},
-		{"version", told(r.Version)},
-		{"plan", told(r.Summary)},
-		{"digest", told(r.Plan)},
-		{"steps", steps},
-		{"last heard", heard},
-		{"reason", told(strings.Join(strings.Fields(r.Reason), " "))}, // an error may have several lines
-		{"journal", r.Journal},
-		{"on record", told(r.Doubt)},
+		{"Started:", began},
+		{"Duration:", r.took()},
+		{"Command:", told(r.Command)},
+		{"Changes:", r.Changed},
+		{"Not started:", regions.Brief(r.NotStarted, len(r.NotStarted))},
+		{"Version:", told(r.Version)},
+		{"Plan:", told(r.Summary)},
+		{"Plan digest:", told(r.Plan)},
+		{"Steps:", steps},
+		{"Last progress:", heard},
+		{"Reason:", told(strings.Join(strings.Fields(r.Reason), " "))}, // an error may have several lines
+		{"Journal:", r.Journal},
+		{"Recorded:", told(r.Doubt)},
 	} {
 		if row[1] != "" {
 			rows = append(rows, row)

@@ -24,11 +24,14 @@ func TestHistoryText(t *testing.T) {
 			ID: began.Format("20060102T150405Z") + "-0a1b2c", Who: "ana@laptop", Command: command, Started: began, Told: ended,
 			Ended: ended,
 			Steps: 34, Done: 12, Outcome: outcome,
-			Summary: "Objects: 0 to create, 3 to update, 0 to delete. Replicas: 9 restart, one at a time.",
+			Summary: "3 objects to update, 9 replicas to restart",
 		}}
 	}
 	growth := func(cluster string) regions.Change {
 		return regions.Change{Kind: regions.ChangeReplicas, Where: cluster, From: "3", To: "4"}
+	}
+	removal := func(cluster string) regions.Change {
+		return regions.Change{Kind: regions.ChangeReplicas, Where: cluster, From: "4", To: "3"}
 	}
 	version := regions.Change{Kind: regions.ChangeVersion, From: "v25.4.3", To: "v25.4.4"}
 	runs := []regions.KnownRun{
@@ -38,6 +41,8 @@ func TestHistoryText(t *testing.T) {
 			growth("euw1")),
 		run(20, "quorate restart", regions.OutcomeInterrupted, regions.Change{Kind: regions.ChangeRestarted, Where: "usw1"}),
 		run(30, "quorate certs renew", regions.OutcomeDone, regions.Change{Kind: regions.ChangeCertificates}),
+		run(35, "quorate apply", regions.OutcomeDone, version, regions.Change{Kind: regions.ChangeResources}, growth("apne1"),
+			removal("use1"), removal("usw1"), removal("euw1"), removal("euw4")), // no removal is cut off
 		run(40, "quorate apply", regions.OutcomeDone), // of a former version
 		run(50, "quorate apply", regions.OutcomeDone, regions.Change{Kind: regions.ChangeInstalled, To: "v25.4.3"}),
 	}

@@ -47,12 +47,12 @@ func (l Lock) Text(w io.Writer, now time.Time) {
 		state := ""
 		switch {
 		case c.Run == "":
-			rows = append(rows, []string{c.Cluster, "free"})
+			rows = append(rows, []string{c.Cluster, "not locked"})
 			continue
 		case c.Expires.After(now):
 			state = "renewed " + c.Renewed.Format(time.RFC3339)
 		default:
-			state = "expired " + c.Expires.Format(time.RFC3339) + ": the next run takes it"
+			state = "expired " + c.Expires.Format(time.RFC3339) + "; the next run takes over the lock"
 		}
 		rows = append(rows, []string{c.Cluster, c.Run, cmp.Or(c.Holder, "unknown"), state})
 	}

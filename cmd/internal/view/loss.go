@@ -26,10 +26,10 @@ func (l *Loss) Event(e rollout.Event) {
 	case l.json:
 	case e.Type == rollout.EventRunStart:
 		if l.runs++; l.runs > 1 {
-			l.say(e, "the same command again")
+			l.say(e, "re-running the same command")
 		}
 	case e.Type == rollout.EventRunEnd && e.Message != "done":
-		l.say(e, "the run stops: "+e.Message)
+		l.say(e, "run stopped: "+e.Message)
 	}
 }
 
@@ -39,11 +39,11 @@ func (l *Loss) End(plan *planner.Plan, o fleet.Outcome) {
 		_ = json.NewEncoder(l.out).Encode(lossLine(o)) // a lost output is noticed at the command's end
 		return
 	}
-	text := "Lost: " + o.Loss.Title() + " " + moment(plan, o) + ". " + Service(o)
+	text := "Simulated the loss of " + o.Loss.Title() + " " + moment(plan, o) + ". " + Service(o)
 	if o.Stuck == "" {
-		text += fmt.Sprintf(" All was well %s after the loss, %s later than without it", Briefly(o.Whole), Briefly(o.Late))
+		text += fmt.Sprintf(" Fully recovered %s after the failure (a delay of %s)", Briefly(o.Whole), Briefly(o.Late))
 		if o.Runs > 0 {
-			text += fmt.Sprintf(", by %s of the same command", count(o.Runs, "more run", "more runs"))
+			text += fmt.Sprintf(", with %s of the same command", count(o.Runs, "re-run", "re-runs"))
 		}
 		text += "."
 	}
@@ -63,20 +63,20 @@ func lossLine(o fleet.Outcome) any {
 func moment(plan *planner.Plan, o fleet.Outcome) string {
 	at := slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.ID == o.Step })
 	if at < 0 {
-		return "while nothing else happened"
+		return "in steady state"
 	}
-	return fmt.Sprintf("at %d/%d, %s", at+1, len(plan.Steps), plan.Steps[at].Summary)
+	return fmt.Sprintf("at step %d/%d (%s)", at+1, len(plan.Steps), plan.Steps[at].Summary)
 }
 
 // Service says whether the database stayed available.
 func Service(o fleet.Outcome) string {
 	switch {
 	case o.Exposure == nil:
-		return "There was no data yet."
+		return "The database was not initialised yet."
 	case o.Outage > 0:
-		return fmt.Sprintf("The database had no quorum for %s.", Briefly(o.Outage))
+		return fmt.Sprintf("The database lost quorum for %s.", Briefly(o.Outage))
 	}
-	return fmt.Sprintf("The database kept its quorum; at worst, %s.", o.Exposure)
+	return fmt.Sprintf("The database kept quorum. Lowest fault tolerance: %s.", o.Exposure)
 }
 
 // Losses prints a line for each loss at its worst moment, the worst first. tried is the number of trials at all moments.
@@ -87,9 +87,9 @@ func Losses(t Terms, plan *planner.Plan, outcomes []fleet.Outcome, tried int) {
 		}
 		return
 	}
-	t.Style.text(t.Out, fmt.Sprintf("Rehearsed %s on a model. The worst moment of each, the worst first:",
-		count(tried, "loss", "losses")), 0)
-	rows := [][]string{{"LOST", "WITHOUT A QUORUM", "LATER BY", "WORST MOMENT"}}
+	t.Style.text(t.Out, fmt.Sprintf("Simulated %s. Worst case for each failure, most severe first:",
+		count(tried, "failure scenario", "failure scenarios")), 0)
+	rows := [][]string{{"FAILURE", "QUORUM LOSS", "DELAY", "WORST TIMING"}}
 	for i, o := range outcomes {
 		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other fleet.Outcome) bool { return other.Loss.Part != o.Loss.Part })
 		what := o.Loss.Title()
@@ -97,11 +97,11 @@ func Losses(t Terms, plan *planner.Plan, outcomes []fleet.Outcome, tried int) {
 			if i > 0 && outcomes[i-1].Loss.Part == o.Loss.Part {
 				continue
 			}
-			what = fmt.Sprintf("any %s of %d", o.Loss.Part, len(alike))
+			what = fmt.Sprintf("any %s (of %d)", o.Loss.Part, len(alike))
 		}
 		rows = append(rows, []string{what, t.Style.outage(o), late(o), moment(plan, o)})
 	}
-	t.Style.table(t.Out, rows)
+	t.Style.headedTable(t.Out, "  ", rows)
 }
 
 // differ reports whether a table would show two outcomes differently.
@@ -113,16 +113,16 @@ func differ(a, b fleet.Outcome) bool {
 func (s Style) outage(o fleet.Outcome) string {
 	switch {
 	case o.Exposure == nil:
-		return "no data yet"
+		return "not initialised"
 	case o.Outage > 0:
 		return s.paint(red, Briefly(o.Outage))
 	}
-	return "never"
+	return "none"
 }
 
 func late(o fleet.Outcome) string {
 	if o.Stuck != "" {
-		return "never"
+		return "never completes"
 	}
 	return Briefly(o.Late)
 }

@@ -30,7 +30,7 @@ func MatrixJSON(w io.Writer, d matrix.Document) error {
 
 // Matrix prints the matrix for people: a row for each place that was asked, and a column for the names of each cluster.
 func Matrix(w io.Writer, s Style, d matrix.Document) {
-	fmt.Fprintf(w, "%s\n", s.paint(bold, "Names of "+d.Deployment+" in "+d.Zone))
+	fmt.Fprintf(w, "%s\n", s.paint(bold, "DNS records of "+d.Deployment+" in "+d.Zone))
 	for columns := d.Columns; len(columns) > 0; {
 		rows, fit := matrixRows(s, d, columns)
 		fmt.Fprintln(w)
@@ -45,7 +45,7 @@ func Matrix(w io.Writer, s Style, d matrix.Document) {
 
 // matrixRows returns the rows with as many of the columns as fit, but at least one.
 func matrixRows(s Style, d matrix.Document, columns []string) (rows [][]string, fit int) {
-	rows = [][]string{append([]string{s.paint(faint, "asked from")}, faintAll(s, columns)...)}
+	rows = [][]string{append([]string{s.paint(faint, "queried via")}, faintAll(s, columns)...)}
 	for _, r := range d.Rows {
 		cells := []string{r.From}
 		for _, column := range columns {
@@ -66,21 +66,21 @@ func matrixLast(s Style, d matrix.Document) string {
 	case d.Wrong():
 		return s.paint(red, wrongInAll(len(d.Holes), dead(d)))
 	case !d.Asked():
-		return "No name was asked for."
+		return "No DNS names were queried."
 	case len(d.Unread) > 0:
-		return "Every name that was asked for is answered correctly; not asked for: the names of " +
+		return "All queried names resolve correctly. Not queried: the names of " +
 			strings.Join(slices.Sorted(maps.Keys(d.Unread)), ", ") + "."
 	}
-	return "Every name is answered correctly, wherever it was asked for."
+	return "All names resolve correctly from every location."
 }
 
 func wrongInAll(answers, places int) string {
 	var parts []string
 	if answers > 0 {
-		parts = append(parts, "Wrong: "+count(answers, "answer", "answers")+".")
+		parts = append(parts, count(answers, "incorrect DNS answer", "incorrect DNS answers")+".")
 	}
 	if places > 0 {
-		parts = append(parts, "Could not be asked: "+count(places, "place", "places")+".")
+		parts = append(parts, count(places, "location", "locations")+" could not be queried.")
 	}
 	return strings.Join(parts, " ")
 }
@@ -113,7 +113,7 @@ const shownHoles = 12
 // matrixHoles lists the places that could not be asked, and then the wrong answers of the others, place by place.
 func matrixHoles(w io.Writer, s Style, d matrix.Document) {
 	if dead(d) > 0 {
-		s.heading(w, "Could not be asked")
+		s.heading(w, "Could not be queried")
 	}
 	for _, r := range d.Rows {
 		if r.Problem != "" {
@@ -130,7 +130,7 @@ func matrixHoles(w io.Writer, s Style, d matrix.Document) {
 		if len(rows) == 0 {
 			continue
 		}
-		s.heading(w, "Wrong answers: "+r.From)
+		s.heading(w, "Incorrect answers: "+r.From)
 		s.holes(w, rows[:min(len(rows), shownHoles)])
 		if more := len(rows) - shownHoles; more > 0 {
 			s.text(w, "  "+s.paint(faint, fmt.Sprintf("and %d more; --output json shows all", more)), 4)
@@ -153,16 +153,16 @@ func (s Style) holes(w io.Writer, rows [][]string) {
 func holeText(h matrix.Hole) string {
 	switch {
 	case h.Why != "":
-		return "no answer: " + h.Why
+		return "lookup failed: " + h.Why
 	case h.Type == "address" || len(h.Wanted) == 1 && len(h.Got) < 2 || len(h.Got) == 0:
-		return "answers " + listed(h.Type, h.Got) + "; correct is " + listed(h.Type, h.Wanted)
+		return "got " + listed(h.Type, h.Got) + "; expected " + listed(h.Type, h.Wanted)
 	}
 	var parts []string
 	if lacks := without(h.Wanted, h.Got); len(lacks) > 0 {
-		parts = append(parts, "lacks "+some(lacks))
+		parts = append(parts, "is missing "+some(lacks))
 	}
 	if more := without(h.Got, h.Wanted); len(more) > 0 {
-		parts = append(parts, "has in addition "+some(more))
+		parts = append(parts, "has unexpected "+some(more))
 	}
 	return h.Type + " " + strings.Join(parts, ", and ")
 }
@@ -190,11 +190,11 @@ func without(a, b []string) []string {
 func matrixNotes(w io.Writer, s Style, d matrix.Document) {
 	if len(d.Away) > 0 {
 		fmt.Fprintln(w)
-		s.note(w, "these names have no pod now, so they were not asked for: "+some(d.Away))
+		s.note(w, "skipped names that currently have no pod: "+some(d.Away))
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(d.Unread)) {
 		fmt.Fprintln(w)
-		s.note(w, fmt.Sprintf("%s does not answer, so its names were not asked for: %s", cluster, d.Unread[cluster]))
+		s.note(w, fmt.Sprintf("cluster %s is unreachable, so its names were not queried: %s", cluster, d.Unread[cluster]))
 	}
 }
 

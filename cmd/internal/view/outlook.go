@@ -18,7 +18,7 @@ func OutlookLines(o *planner.Outlook) []Foreseen {
 	if o == nil {
 		return nil
 	}
-	lines := []Foreseen{{"Takes", takes(o.Length)}}
+	lines := []Foreseen{{"Duration", takes(o.Length)}}
 	for _, wait := range o.Waits {
 		lines = append(lines, Foreseen{"Waits", waitsFor(wait)})
 	}
@@ -30,14 +30,14 @@ func OutlookLines(o *planner.Outlook) []Foreseen {
 
 // Outlook shows these lines.
 func Outlook(w io.Writer, s Style, p *planner.Plan) {
-	const column = len("Takes  ")
+	const column = len("Duration:  ")
 	last := ""
 	for _, line := range OutlookLines(p.Outlook) {
-		label := line.About
+		label := line.About + ":"
 		if label == last {
 			label = ""
 		}
-		last = line.About
+		last = line.About + ":"
 		s.text(w, s.paint(bold, label)+strings.Repeat(" ", column-len(label))+line.Text, column)
 	}
 }
@@ -48,9 +48,9 @@ func takes(l planner.Length) string {
 	start := Briefly(time.Duration(l.Start) * time.Second)
 	switch {
 	case l.Start > 0 && l.Seen:
-		text += "; replicas last started in " + start
+		text += " (based on the last replica startup time, " + start + ")"
 	case l.Start > 0:
-		text += ", if a replica starts in " + start
+		text += " (assuming a replica starts in " + start + ")"
 	}
 	return text
 }
@@ -81,12 +81,13 @@ func waitsFor(a planner.Await) string {
 	case planner.AwaitApproval:
 		return "for `quorate approve " + regions.InLine(a.Place) + "`"
 	case planner.AwaitCertificates:
-		return "for cert-manager, which issues the certificates of " + regions.InLine(a.Place)
+		return "for cert-manager to issue the certificates of " + regions.InLine(a.Place)
 	case planner.AwaitWindow:
 		if a.Opens.IsZero() {
-			return "when the window closes (" + clockOf(a.Closes) + "), until the next one opens"
+			return "for the next maintenance window if the run is not finished by " + clockOf(a.Closes)
 		}
-		return fmt.Sprintf("until %s (%s); no other run can start meanwhile", clockOf(a.Opens), About(time.Duration(a.In)*time.Second))
+		return fmt.Sprintf("for the maintenance window at %s (in %s); other runs are blocked until then", clockOf(a.Opens),
+			About(time.Duration(a.In)*time.Second))
 	}
 	return "for " + regions.InLine(string(a.For))
 }
@@ -96,7 +97,7 @@ func undoLines(u planner.Undo) []string {
 	case len(u.Final) > 0:
 		lines := make([]string, len(u.Final))
 		for i, why := range u.Final {
-			lines[i] = "impossible: " + why
+			lines[i] = "not possible. " + why
 		}
 		return lines
 	case u.Command == "":
@@ -104,7 +105,7 @@ func undoLines(u planner.Undo) []string {
 	case u.First != "":
 		return []string{u.First + ", then run `" + u.Command + "`"}
 	case u.Within != "":
-		return []string{fmt.Sprintf("`%s`, for %s after the update", u.Command, u.Within)}
+		return []string{fmt.Sprintf("`%s`, within %s of the update", u.Command, u.Within)}
 	}
 	return []string{"`" + u.Command + "`"}
 }

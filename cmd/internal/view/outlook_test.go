@@ -22,7 +22,7 @@ func TestOutlook(t *testing.T) {
 			{Length: planner.Length{Seconds: 545, Start: 40, Seen: true}, Undo: planner.Undo{Command: "quorate rollback"}},
 			{
 				Length: planner.Length{Seconds: 3, Start: 30, Open: []string{"copying data"}},
-				Undo:   planner.Undo{Final: []string{"add use1/bank-3 (and 2 steps more): nothing removes it"}},
+				Undo:   planner.Undo{Final: []string{"Add use1/bank-3 (and 2 more steps): this profile cannot remove members"}},
 			},
 			{
 				Length: planner.Length{Seconds: 200000, Start: 30},
@@ -35,7 +35,7 @@ func TestOutlook(t *testing.T) {
 				},
 				Undo: planner.Undo{Command: "quorate rollback", Within: "72h"},
 			},
-			{Undo: planner.Undo{Command: "quorate apply", First: "put the former values into the topology"}},
+			{Undo: planner.Undo{Command: "quorate apply", First: "restore the previous values in the topology"}},
 			{},
 		} {
 			Outlook(&out, Style{Width: width}, &planner.Plan{Outlook: &o})
@@ -74,7 +74,7 @@ func TestExposureOfAStep(t *testing.T) {
 func TestPlanFitsTheTerminal(t *testing.T) {
 	p := samplePlan()
 	p.Steps = append([]planner.Step{
-		{ID: "gate", Kind: planner.KindProbe, Summary: "the database is healthy in all clusters", Exposure: p.Steps[1].Exposure},
+		{ID: "gate", Kind: planner.KindProbe, Summary: "Check database health in all clusters", Exposure: p.Steps[1].Exposure},
 	}, p.Steps...)
 	p.Settings = []planner.SettingChange{
 		{Name: "server.shutdown.drain_wait", Before: "0s", After: "10s", Unless: true},

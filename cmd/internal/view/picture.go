@@ -41,7 +41,7 @@ func (r *runState) footing(s Style, now time.Time) []string {
 	var lines []string
 	if r.health != nil {
 		lines = append(lines, "")
-		lines = append(lines, s.broken("  "+r.exposure(s), 4, 2)...)
+		lines = append(lines, s.broken("  "+r.exposure(s), 4, 3)...)
 	}
 	const most = 3
 	for i, step := range r.running {
@@ -62,15 +62,18 @@ func (r *runState) footing(s Style, now time.Time) []string {
 func (r *runState) exposure(s Style) string {
 	e := r.health.Exposure
 	text := e.String()
+	const label = "Now: "
 	switch {
+	case r.installing:
+		return "Fault tolerance: " + notInitialised
 	case r.health.Unsure:
-		return "now: not known until the database says that it has all copies of its data"
+		return "Fault tolerance: unknown until the database reports that all data is fully replicated"
 	case !e.Available():
-		return "now: " + s.paint(red, text)
+		return label + s.paint(red, text)
 	case r.promise != "" && r.promise != regions.FailureNone && !e.Survives[r.promise]:
-		return "now: " + s.paint(yellow, text)
+		return label + s.paint(yellow, text)
 	}
-	return "now: " + text
+	return label + text
 }
 
 // Briefly formats a duration in whole seconds.
@@ -80,17 +83,17 @@ func Briefly(d time.Duration) string { return max(0, d).Round(time.Second).Strin
 // replicas serving are summed up.
 func (r *runState) replicaLines(s Style, most int) []string {
 	if r.health == nil {
-		return []string{"", "  looking at the clusters"}
+		return []string{"", "  Reading cluster state..."}
 	}
 	rows := clusterRows(r.health)
-	out := append([]string{""}, s.clusterLines(rows)...)
+	out := append([]string{""}, s.clusterLines(rows, r.pending)...)
 	if len(out) <= most {
 		return out
 	}
 	shown, told := apart(rows)
-	out = append([]string{""}, s.clusterLines(shown)...)
+	out = append([]string{""}, s.clusterLines(shown, r.pending)...)
 	if len(out) >= most {
-		out = append(out[:max(1, most-2)], "  and more; make the terminal higher to see them")
+		out = append(out[:max(1, most-2)], "  more clusters not shown; enlarge the terminal to see them")
 	}
 	return append(out, told...)
 }
@@ -106,13 +109,13 @@ func apart(rows []clusterRow) (shown []clusterRow, told []string) {
 		whole, replicas = whole+1, replicas+len(row.replicas)
 	}
 	if whole > 0 {
-		told = []string{fmt.Sprintf("  %s: all %d replicas serve", count(whole, "more cluster", "more clusters"), replicas)}
+		told = []string{fmt.Sprintf("  %s: all %d replicas ready", count(whole, "more cluster", "more clusters"), replicas)}
 	}
 	return shown, told
 }
 
 // clusterLines shows the clusters in columns. Replicas that do not fit continue on the next line.
-func (s Style) clusterLines(rows []clusterRow) []string {
+func (s Style) clusterLines(rows []clusterRow, pending func(regions.ReplicaID) bool) []string {
 	var names [][]string
 	for _, row := range rows {
 		names = append(names, []string{"  " + row.region, row.cluster, ""})
@@ -120,7 +123,7 @@ func (s Style) clusterLines(rows []clusterRow) []string {
 	var out []string
 	for i, name := range aligned(names) {
 		hang := width(name)
-		for j, part := range s.folded(rows[i].signs(s), hang) {
+		for j, part := range s.folded(rows[i].signs(s, pending), hang) {
 			if j > 0 {
 				name = strings.Repeat(" ", hang)
 			}
@@ -170,26 +173,34 @@ func clusterRows(h *rollout.Health) []clusterRow {
 }
 
 // signs returns a sign and a name for each replica, with a word if it does not serve.
-func (row clusterRow) signs(s Style) []string {
+func (row clusterRow) signs(s Style, pending func(regions.ReplicaID) bool) []string {
 	var parts []string
 	for _, replica := range row.replicas {
-		parts = append(parts, s.replica(replica))
+		parts = append(parts, s.replica(replica, pending(replica.ID)))
 	}
 	return parts
 }
 
-func (s Style) replica(r rollout.ReplicaHealth) string {
+func (s Style) replica(r rollout.ReplicaHealth, pending bool) string {
+	state := string(r.State)
 	switch r.State {
 	case rollout.ReplicaServing:
 		if r.Updated {
 			return s.paint(green, s.sign("●", "+")) + " " + r.ID.Pod()
 		}
-		return s.sign("○", "o") + " " + r.ID.Pod() + " " + s.paint(faint, "old")
+		return s.sign("○", "o") + " " + r.ID.Pod() + " " + s.paint(faint, "outdated")
 	case rollout.ReplicaStarting, rollout.ReplicaStopping, rollout.ReplicaLeaving:
-		return s.paint(yellow, s.sign("◌", "~")+" "+r.ID.Pod()+" "+string(r.State))
-	case rollout.ReplicaFailing, rollout.ReplicaAbsent, rollout.ReplicaUnseen:
+		return s.paint(yellow, s.sign("◌", "~")+" "+r.ID.Pod()+" "+state)
+	case rollout.ReplicaAbsent:
+		if pending {
+			return s.paint(faint, s.sign("·", ".")+" "+r.ID.Pod()+" pending")
+		}
+		state = "missing"
+	case rollout.ReplicaUnseen:
+		state = "unreachable"
+	case rollout.ReplicaFailing:
 	}
-	return s.paint(red, s.sign("✗", "x")+" "+r.ID.Pod()+" "+string(r.State))
+	return s.paint(red, s.sign("✗", "x")+" "+r.ID.Pod()+" "+state)
 }
 
 // aligned joins cells into lines with aligned columns.

@@ -35,7 +35,7 @@ func sampleRun() *runState {
 	for _, e := range []rollout.Event{
 		{Type: rollout.EventRunStart, Time: pictureTime, Total: 38},
 		{Type: rollout.EventStepSkip, Step: "a", Time: pictureTime},
-		{Type: rollout.EventStepStart, Step: "b", Number: 2, Time: pictureTime.Add(time.Second), Message: "update use1/bank-2"},
+		{Type: rollout.EventStepStart, Step: "b", Number: 2, Time: pictureTime.Add(time.Second), Message: "Update use1/bank-2"},
 		{
 			Type: rollout.EventStepWait, Step: "b", Number: 2, Time: pictureTime.Add(3 * time.Second),
 			Message: "waiting for use1/bank-2: pod is running, not ready",
@@ -50,30 +50,30 @@ func sampleRun() *runState {
 const picture80 = `
 bank  1 of 38 steps done  1:23
 
-  us-east1      use1  ● bank-0  ○ bank-1 old  ◌ bank-2 starting
+  us-east1      use1  ● bank-0  ○ bank-1 outdated  ◌ bank-2 starting
                       ◌ bank-3 stopping
-  europe-west1  euw1  ✗ bank-0 failing  ✗ bank-1 absent  ✗ bank-2 unseen
-                      ○ bank-3 old
+  europe-west1  euw1  ✗ bank-0 failing  ✗ bank-1 missing  ✗ bank-2 unreachable
+                      ○ bank-3 outdated
 
-  now: a node can fail safely, not a zone (slack 1)
-  ▸ update use1/bank-2 (1m22s)
+  Now: tolerates the loss of one node, but not a zone (quorum margin 1)
+  ▸ Update use1/bank-2 (1m22s)
     waiting for use1/bank-2: pod is running, not ready`
 
 const pictureASCII40 = `
 bank  1 of 38 steps done  1:23
 
   us-east1      use1  + bank-0
-                      o bank-1 old
+                      o bank-1 outdated
                       ~ bank-2 starting
                       ~ bank-3 stopping
   europe-west1  euw1  x bank-0 failing
-                      x bank-1 absent
-                      x bank-2 unseen
-                      o bank-3 old
+                      x bank-1 missing
+                      x bank-2 unreachable
+                      o bank-3 outdated
 
-  now: a node can fail safely, not a
-    zone (slack 1)
-  > update use1/bank-2 (1m22s)
+  Now: tolerates the loss of one node,
+    but not a zone (quorum margin 1)
+  > Update use1/bank-2 (1m22s)
     waiting for use1/bank-2: pod is
     running, not ready`
 
@@ -124,7 +124,7 @@ func TestHeartbeat(t *testing.T) {
 	defer p.Close()
 	p.beatIfDue(now.Add(time.Hour)) // the run has not begun
 	p.Event(rollout.Event{Type: rollout.EventRunStart, Time: now, Total: 3})
-	p.Event(rollout.Event{Type: rollout.EventStepStart, Time: now, Step: "s", Number: 1, Total: 3, Message: "update use1/bank-2"})
+	p.Event(rollout.Event{Type: rollout.EventStepStart, Time: now, Step: "s", Number: 1, Total: 3, Message: "Update use1/bank-2"})
 	p.Event(rollout.Event{Type: rollout.EventHealth, Time: now, Health: sampleRun().health})
 	p.beatIfDue(now.Add(29 * time.Second))
 	now = now.Add(31 * time.Second)
@@ -153,7 +153,7 @@ func TestWatchingTellsChanges(t *testing.T) {
 			}
 		}
 		w.Close()
-		if got := strings.Count(out.String(), "Updating ("); got != 2 {
+		if got := strings.Count(out.String(), "Updating: "); got != 2 {
 			t.Errorf("told %d times, want 2:\n%s", got, out.String())
 		}
 	}

@@ -13,8 +13,12 @@ import (
 )
 
 // Plan prints a plan for people: what was seen, what changes, the steps with what they disrupt and what may fail meanwhile, and
-// a summary.
+// a summary. A plan without changes opens with the summary.
 func Plan(w io.Writer, s Style, p *planner.Plan) {
+	if p.Empty() {
+		s.text(w, s.paint(bold, planSummary(p)), 0)
+		fmt.Fprintln(w)
+	}
 	fmt.Fprintf(w, "%s %s\n", s.paint(bold, "Plan for "+p.Deployment), s.paint(faint, short(p.Digest)))
 	planRemoval(w, s, p.Removal)
 	planClusters(w, s, p)
@@ -30,11 +34,13 @@ func Plan(w io.Writer, s Style, p *planner.Plan) {
 		s.note(w, note)
 	}
 	planRefusals(w, s, p)
-	fmt.Fprintln(w)
 	if len(p.Unreachable()) > 0 {
 		s.bringBack(w, p.Restorable(), !p.Promise.InForce || p.Promise.Now.Available())
 	}
-	s.text(w, planSummary(p), 0)
+	if !p.Empty() {
+		fmt.Fprintln(w)
+		s.text(w, planSummary(p), 0)
+	}
 	Outlook(w, s, p)
 }
 
@@ -68,20 +74,21 @@ func planClusters(w io.Writer, s Style, p *planner.Plan) {
 		case c.NamespaceGoes:
 			state = s.paint(red, c.Error)
 		case !c.Reachable:
-			state = s.paint(red, "does not answer: "+c.Error)
+			state = s.paint(red, "unreachable: "+c.Error)
 		case c.Version == "":
 			state = s.paint(faint, "not contacted")
 		case c.Sandbox:
 			state += s.paint(faint, "  sandbox")
 		}
 		if slices.ContainsFunc(p.Leavers, func(l planner.LeaverView) bool { return l.Name == c.Name }) {
-			state += s.paint(yellow, "  leaves")
+			state += s.paint(yellow, "  to be removed")
 		}
 		rows = append(rows, []string{regions.InLine(c.Name), regions.InLine(c.Region), state})
 	}
 	for _, l := range p.Leavers {
 		if l.Untouched != "" {
-			rows = append(rows, []string{regions.InLine(l.Name), regions.InLine(l.Region), s.paint(yellow, "leaves, and is not touched")})
+			rows = append(rows, []string{regions.InLine(l.Name), regions.InLine(l.Region), s.paint(yellow,
+				"to be removed; its objects are left in place")})
 		}
 	}
 	s.table(w, rows)
@@ -93,35 +100,17 @@ type ChangeGroup struct {
 	Change   planner.ObjectChange
 }
 
-func planChanges(w io.Writer, s Style, p *planner.Plan) {
-	if len(p.Objects)+len(p.Settings) == 0 {
-		return
-	}
-	s.heading(w, "Changes")
-	for _, g := range GroupChanges(p.Objects) {
-		s.text(w, fmt.Sprintf("  %s %s/%s%s  %s", mark(s, g.Change.Action), g.Change.Object.Kind, g.Change.Object.Name, whence(g.Change),
-			s.paint(faint, strings.Join(g.Clusters, ", "))), 6)
-		for _, f := range g.Change.Fields {
-			s.text(w, "      "+f.String(), 8)
-		}
-		if g.Change.Note != "" && g.Change.Action != planner.ActionCreate {
-			s.text(w, "      "+s.paint(faint, g.Change.Note), 6)
-		}
-	}
-	planSettings(w, s, p.Settings)
-}
-
 // planSettings shows what changes in the database itself.
 func planSettings(w io.Writer, s Style, settings []planner.SettingChange) {
 	if len(settings) == 0 {
 		return
 	}
-	s.text(w, "  "+mark(s, planner.ActionUpdate)+" settings of the database", 6)
+	s.text(w, "  "+mark(s, planner.ActionUpdate)+" database settings", 6)
 	for _, c := range settings {
-		after := cmp.Or(c.After, "its default")
+		after := cmp.Or(c.After, "default")
 		line := fmt.Sprintf("      %s: %s %s %s", c.Name, cmp.Or(c.Before, "not set"), s.sign("→", "->"), after)
 		if c.Unless {
-			line += s.paint(faint, ", unless somebody has set it")
+			line += s.paint(faint, " (only if unset)")
 		}
 		s.text(w, line, 8)
 	}
@@ -142,7 +131,7 @@ func mark(s Style, action string) string {
 	case planner.ActionDelete:
 		return s.paint(red, "- delete")
 	case planner.ActionTakeOver:
-		return s.paint(yellow, "~ take over")
+		return s.paint(yellow, "~ adopt")
 	}
 	return s.paint(yellow, "~ update")
 }
@@ -171,9 +160,10 @@ func planNames(w io.Writer, s Style, p *planner.Plan) {
 	if len(p.DNS.Changes)+len(primaries) == 0 {
 		return
 	}
-	s.heading(w, "Names")
+	s.heading(w, "DNS records")
 	if len(primaries) > 0 {
-		s.text(w, "  written into "+strings.Join(primaries, ", ")+" by DNS UPDATE while this runs; `quorate dns plan` shows the records", 4)
+		s.text(w, "  The run sends dynamic DNS updates to "+strings.Join(primaries, ", ")+". To see the records, run `quorate dns "+
+			"plan`.", 4)
 	}
 	for _, c := range p.DNS.Changes {
 		line := fmt.Sprintf("  %s %s", mark(s, string(c.Action)), strings.TrimSuffix(c.Name, "."))
@@ -228,7 +218,11 @@ func followers(steps []planner.Step, id string) follow {
 		}
 		f.steps++
 		f.exposure = s.Exposure
-		f.text += ", " + t.Beside
+		if t.Gate {
+			f.text += ", check health"
+		} else {
+			f.text += ", " + t.Beside
+		}
 		if t.Soaks {
 			f.text += " " + s.Payload.Duration
 		}
@@ -254,7 +248,7 @@ func planRefusals(w io.Writer, s Style, p *planner.Plan) {
 		}
 		s.text(w, fmt.Sprintf("  %s %s", s.paint(red, r.Code+":"), r.Message), 6)
 		if more > 0 {
-			s.text(w, "      "+s.paint(faint, fmt.Sprintf("and %d more like it in %s", more, r.Cluster)), 6)
+			s.text(w, "      "+s.paint(faint, fmt.Sprintf("and %d more with this code in %s", more, cmp.Or(r.Cluster, "this plan"))), 6)
 		}
 		if r.Hint != "" {
 			s.text(w, "      "+r.Hint, 6)

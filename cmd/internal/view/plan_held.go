@@ -13,9 +13,9 @@ func planPutOff(w io.Writer, s Style, p *planner.Plan) {
 	if len(p.Held) == 0 {
 		return
 	}
-	s.heading(w, "Put off until "+p.Until())
+	s.heading(w, "Deferred until "+p.Until())
 	for _, group := range putOffGroups(p.Held) {
-		s.text(w, "  "+strings.Join(group.summaries, ", "), 4)
+		s.text(w, "  "+strings.Join(group.summaries, "; "), 4)
 		s.text(w, "      "+s.paint(faint, group.reason), 6)
 	}
 }
@@ -25,10 +25,11 @@ func (s Style) bringBack(w io.Writer, evacuated []string, quorum bool) {
 	if len(evacuated) == 0 {
 		return
 	}
-	text := "Evacuated regions can come back at once: "
+	text := "Evacuated regions can be restored now with "
 	if !quorum {
-		text = "The database has no quorum. Bring the evacuated replicas back: "
+		text = "The database has no quorum. Restore the evacuated replicas with "
 	}
+	fmt.Fprintln(w)
 	s.text(w, text+planner.BringBack(evacuated), 0)
 }
 
@@ -58,8 +59,8 @@ func putOffSummary(p *planner.Plan) string {
 	case 0:
 		return ""
 	case 1:
-		return " 1 step is put off."
+		return " 1 step is deferred."
 	default:
-		return fmt.Sprintf(" %d steps are put off.", n)
+		return fmt.Sprintf(" %d steps are deferred.", n)
 	}
 }

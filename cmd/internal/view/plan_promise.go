@@ -9,28 +9,68 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
+// notInitialised stands in for the fault tolerance during a first installation.
+const notInitialised = "not applicable until the database is initialised"
+
+// marginLegend defines the term for readers who have not seen it.
+const marginLegend = "Quorum margin: how many more voting replicas can fail without losing quorum."
+
+// planPromise shows the survival goal, which is a target, apart from the fault tolerance, which is a fact.
 func planPromise(w io.Writer, s Style, p *planner.Plan) {
-	s.heading(w, "Promise")
-	steady, updating := survivalClaims(p.Promise.Failure, p.Promise.WhileUpdating, p.Promise.Guaranteed)
-	rows := [][]string{
-		{"at rest", steady, s.paint(faint, placed(p.Promise)+p.Promise.AtRest.String())},
-		{"during each step", updating, ""},
+	s.heading(w, "Fault tolerance")
+	goal := p.Promise
+	steady := goal.AtRest.String()
+	if isFailure(goal.Failure) && !goal.AtRest.Survives[goal.Failure] {
+		steady = s.paint(yellow, steady+"; survival goal not met")
 	}
-	if p.Promise.InForce && p.Promise.Now.Slack != p.Promise.AtRest.Slack {
-		rows = append(rows, []string{
-			"now", s.paint(yellow, p.Promise.Now.String()), s.paint(faint, "some replicas are down or cannot be seen"),
-		})
+	rows := [][]string{
+		{"Survival goal", survivalGoal(goal.Failure, goal.WhileUpdating)},
+		{steadyLabel(goal), steady},
+	}
+	if g := goal.Guaranteed; g != nil {
+		rows = append(rows, []string{"Guaranteed", s.paint(yellow, guaranteeText(*g))})
+	}
+	if goal.InForce && goal.Now.Slack != goal.AtRest.Slack {
+		rows = append(rows, []string{"Now", s.paint(yellow, goal.Now.String()+"; some replicas are down or unreachable")})
 	}
 	if text := Afterwards(p); text != "" {
-		rows = append(rows, []string{"afterwards", text, s.paint(faint, "with the members that there are then")})
+		rows = append(rows, []string{"After this plan", text})
 	}
-	if text := weakestRule(p.Promise.Replication); text != "" {
-		rows = append(rows, []string{"counted with", text, s.paint(faint, "as the database says")})
+	if text := weakestRule(goal.Replication); text != "" {
+		rows = append(rows, []string{"Based on", text + s.paint(faint, " (reported by the database)")})
 	}
 	s.table(w, rows)
-	if !p.Promise.InForce && len(p.Steps) > 0 {
-		s.text(w, "  "+s.paint(faint, "this promise applies once the database is initialised; before that nothing is promised"), 2)
+	s.text(w, "  "+s.paint(faint, marginLegend), 2)
+	if !goal.InForce && len(p.Steps) > 0 {
+		s.text(w, "  "+s.paint(faint, "The survival goal applies once the database is initialised."), 2)
 	}
+}
+
+// survivalGoal names the failures to survive in steady state and during a run.
+func survivalGoal(steady, updating regions.Failure) string {
+	switch {
+	case !isFailure(steady):
+		return "none"
+	case !isFailure(updating):
+		return "survive a " + string(steady) + " failure (no goal during a run)"
+	case steady == updating:
+		return "survive a " + string(steady) + " failure, also during a run"
+	}
+	return "survive a " + string(steady) + " failure (a " + string(updating) + " failure during a run)"
+}
+
+func isFailure(f regions.Failure) bool { return f != "" && f != regions.FailureNone }
+
+// guaranteeText says which failures are tolerated wherever the scheduler places the pods.
+func guaranteeText(g planner.Guarantee) string {
+	const rules = "the scheduling rules in the manifests guarantee "
+	switch {
+	case !isFailure(g.Failure):
+		return rules + "no fault tolerance"
+	case !isFailure(g.WhileUpdating):
+		return rules + "only that a " + string(g.Failure) + " failure is tolerated, and none during a run"
+	}
+	return rules + "only that a " + string(g.Failure) + " failure is tolerated (a " + string(g.WhileUpdating) + " failure during a run)"
 }
 
 // weakestRule says which data has the weakest guarantee, if the database does not treat all data alike.
@@ -54,12 +94,12 @@ func ruleText(rule regions.Replication) string {
 	return fmt.Sprintf("%d voters of %s", rule.Voters, rule.Of)
 }
 
-// placed says where the zones and nodes come from.
-func placed(p planner.Promise) string {
+// steadyLabel says whether the zones and nodes are those of running pods, or those of the topology.
+func steadyLabel(p planner.Promise) string {
 	if p.Basis == "live" {
-		return "as the replicas are placed, if all are up: "
+		return "All replicas up"
 	}
-	return "by the topology: "
+	return "Planned layout"
 }
 
 // survivalClaims describes the survival goal in steady state and during an update, but claims no more than the manifests guarantee.
@@ -73,7 +113,7 @@ func survivalClaims(steady, updating regions.Failure, guaranteed *planner.Guaran
 		case goal:
 			return survive(goal)
 		case regions.FailureNone:
-			return "may not survive the loss of a node" + reason
+			return "may not tolerate the loss of a node" + reason
 		}
 		return survive(actual) + reason
 	}
@@ -82,7 +122,7 @@ func survivalClaims(steady, updating regions.Failure, guaranteed *planner.Guaran
 
 func survive(f regions.Failure) string {
 	if f == regions.FailureNone {
-		return "promises nothing"
+		return "is not required to tolerate any failure"
 	}
-	return "survives the loss of any " + string(f)
+	return "tolerates the loss of one " + string(f)
 }

@@ -3,7 +3,6 @@ package view
 import (
 	"fmt"
 	"io"
-	"time"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -32,7 +31,7 @@ func RemovalFacts(removal *planner.Removal) [][2]string {
 	for _, added := range removal.AddedBy {
 		facts = append(facts, [2]string{"Added by", fmt.Sprintf("run %s in %s (%s by %s, %s); check that the topology file is up to date",
 			regions.InLine(added.Run), regions.InLine(added.Cluster), regions.InLine(added.Command), regions.InLine(added.Who),
-			added.Started.UTC().Format(time.RFC3339))})
+			tableTime(added.Started)+" UTC")})
 	}
 	return facts
 }

@@ -10,49 +10,48 @@ func planSummary(p *planner.Plan) string {
 	silent := strings.Join(p.Mute(), ", ")
 	switch {
 	case len(p.Refusals) > 0 && silent != "" && !p.Firm():
-		return "This plan cannot run: " + silent + " did not answer."
+		return "This plan cannot run: " + clustersAre(p.Mute(), "unreachable") + "."
 	case len(p.Refusals) > 0 && len(p.NamespacesGoing()) > 0:
 		return "This plan cannot run until " + p.Until() + "."
 	case p.Early():
 		return "This plan cannot run yet."
 	case len(p.Refusals) > 0:
-		return "This plan is refused and cannot run."
+		return "This plan cannot run: see the reasons under Refused."
 	case p.Empty():
 		return emptySummary(p, silent)
 	case p.Discards:
-		return p.Brief()
+		return planCounts(p)
 	case silent != "":
-		return p.Brief() + putOffSummary(p) + " Run the same command again when " + answer(p) + "."
+		return planCounts(p) + putOffSummary(p) + " Re-run the command when " + clustersAre(p.Mute(), "reachable") + "."
 	}
 	if len(p.NamespacesGoing()) > 0 {
-		return p.Brief() + putOffSummary(p) + " Run the same command again when " + p.Until() + "."
+		return planCounts(p) + putOffSummary(p) + " Re-run the command when " + p.Until() + "."
 	}
-	return p.Brief() + putOffSummary(p)
+	return planCounts(p) + putOffSummary(p)
 }
 
-// answer names the silent clusters, such as "usw1 and use1 answer".
-func answer(p *planner.Plan) string {
-	silent := p.Mute()
-	if len(silent) == 1 {
-		return silent[0] + " answers"
+// clustersAre returns a clause such as "clusters usw1 and use1 are reachable".
+func clustersAre(names []string, state string) string {
+	if len(names) == 1 {
+		return "cluster " + names[0] + " is " + state
 	}
-	return strings.Join(silent[:len(silent)-1], ", ") + " and " + silent[len(silent)-1] + " answer"
+	return "clusters " + strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1] + " are " + state
 }
 
 // emptySummary is the summary of a plan without steps.
 func emptySummary(p *planner.Plan, silent string) string {
 	switch {
 	case silent != "":
-		return "Nothing to do until " + answer(p) + "." + putOffSummary(p)
+		return "No changes. Nothing can be applied until " + clustersAre(p.Mute(), "reachable") + "." + putOffSummary(p)
 	case p.Destroys:
-		return "Nothing to take out of the clusters."
+		return "No changes. The clusters contain nothing to delete."
 	case len(p.Away()) > 0, len(p.Held) > 0:
-		return "Nothing to do until " + p.Until() + "." + putOffSummary(p)
+		return "No changes. Nothing can be applied until " + p.Until() + "." + putOffSummary(p)
 	case len(p.DisksAtRisk) > 0:
-		return "Nothing to do, but " + count(len(p.DisksAtRisk), "replica loses its disk when its pod ends",
-			"replicas lose their disks when their pods end") + "."
+		return "No changes. However, " + count(len(p.DisksAtRisk), "replica will lose its volume when its pod terminates",
+			"replicas will lose their volumes when their pods terminate") + "."
 	case p.Promise.InForce && p.Promise.Now.Slack < p.Promise.AtRest.Slack:
-		return "All clusters match the topology, but replicas are down, and a run cannot help: `quorate status` says which, and why."
+		return "No changes. All clusters match the topology, but some replicas are down. Run `quorate status` for details."
 	}
-	return "Nothing to do: all clusters match the topology."
+	return "No changes. All clusters match the topology."
 }

@@ -46,12 +46,12 @@ func Preflight(w io.Writer, style Style, found []preflight.Finding) {
 	row := func(name, about, level, text string) {
 		style.text(w, strings.TrimRight(fmt.Sprintf("%-*s  %-*s  %s  %s", cluster, name, check, about, level, text), " "), lead)
 	}
-	row("CLUSTER", "CHECK", "RESULT", "")
+	row("CLUSTER", "CHECK", "RESULT ", "MESSAGE")
 	for _, f := range found {
 		row(cmp.Or(f.Cluster, "all"), f.Check, style.paint(colours[f.Level], fmt.Sprintf("%-7s", f.Level)), f.Message)
 	}
 	if counts[preflight.Warning]+counts[preflight.Failed] > 0 {
-		style.heading(w, "What to do")
+		style.heading(w, "Suggested fixes")
 		for _, line := range hints(found) {
 			style.text(w, "  "+line, 4)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
 )
 
 // Progress shows a run as it happens: on a terminal as a live display below the narration, elsewhere as lines of narration, or
@@ -26,6 +27,10 @@ type Progress struct {
 	last     time.Time     // of the last line
 	stop     chan struct{} // ends the heartbeat; nil once it was closed
 	ended    sync.WaitGroup
+
+	plan      *planner.Plan
+	operation string          // what the summary calls the run
+	skipped   map[string]bool // steps that were done before this run
 }
 
 // Terms say where and how a run is shown.
@@ -37,6 +42,8 @@ type Terms struct {
 	Style  Style
 	Screen *Screen
 	Now    func() time.Time
+	// Rollback says that the run is a rollback, which its plan does not show.
+	Rollback bool
 }
 
 // Heartbeat is the longest time without any narration during a run.
@@ -46,12 +53,12 @@ const Heartbeat = 30 * time.Second
 func NewProgress(t Terms, plan *planner.Plan) *Progress {
 	p := &Progress{
 		out: t.Out, err: t.Err, style: t.Style, json: t.JSON, now: t.Now, last: t.Now(), stop: make(chan struct{}),
-		state: runState{deployment: plan.Deployment, promise: plan.Promise.WhileUpdating, ends: plan.Destroys},
+		state: newRunState(plan), plan: plan, operation: operation(plan, t.Rollback), skipped: map[string]bool{},
 	}
 	switch {
 	case t.JSON:
 	case t.Screen != nil:
-		state := p.state
+		state := newRunState(plan)
 		p.live = startLive(t.Screen, t.Style, &state, t.Now)
 	default:
 		stop := p.stop
@@ -69,6 +76,9 @@ func (p *Progress) Event(e rollout.Event) {
 		return
 	}
 	p.state.take(e)
+	if e.Type == rollout.EventStepSkip {
+		p.skipped[e.Step] = true
+	}
 	line := p.line(e)
 	if line != "" {
 		line = unbroken(p.style.paint(faint, clock(p.state.elapsed(e.Time))) + "  " + line)
@@ -130,8 +140,8 @@ func (r *runState) heartbeat(now time.Time) string {
 		}
 		parts = append(parts, part)
 	}
-	if r.health != nil && !r.health.Unsure && !r.ends {
-		parts = append(parts, "now "+r.health.Exposure.String())
+	if e := r.tolerance(); e != nil {
+		parts = append(parts, "the database "+e.String())
 	}
 	return strings.Join(parts, "; ")
 }
@@ -202,19 +212,27 @@ func (p *Progress) End(err error) {
 		return // the run_end event said it
 	}
 	var stopped *rollout.Stopped
+	elapsed := Briefly(p.state.elapsed(p.now()))
 	switch {
 	case err == nil:
-		p.summary(p.style.paint(green, "Done: all steps are complete."))
+		p.summary(p.style.paint(green, p.operation+" complete") + " in " + elapsed + ": " + results(p.plan,
+			p.skipped) + "." + putOffSummary(p.plan))
 	case errors.As(err, &stopped):
-		p.summary(p.style.paint(red, "Stopped before the end; nothing was rolled back."))
+		p.summary(p.style.paint(red, p.operation+" stopped") + " after " + elapsed + ": " + steps(&p.state) + ". Completed steps were " +
+			"not rolled back.")
 	}
 }
 
-// summary prints a verdict, and the run in numbers.
-func (p *Progress) summary(verdict string) {
-	numbers := fmt.Sprintf("%s in %s", steps(&p.state), Briefly(p.state.elapsed(p.now())))
-	if p.state.health != nil && !p.state.health.Unsure && !p.state.ends {
-		numbers += "; now " + p.state.health.Exposure.String()
+// summary prints the outcome, followed by the fault tolerance if it is known.
+func (p *Progress) summary(outcome string) {
+	switch e := p.state.tolerance(); {
+	case e == nil:
+	case !e.Available():
+		outcome += " The database has no quorum."
+	case e.Strongest() == regions.FailureNone:
+		outcome += " Tolerates no further failure."
+	default:
+		outcome += " Tolerates the loss of one " + string(e.Strongest()) + "."
 	}
-	p.style.text(p.out, verdict+" "+numbers+".", narrationHang)
+	p.style.text(p.out, outcome, narrationHang)
 }

@@ -14,19 +14,19 @@ import (
 // file, or to standard output if file is empty.
 func ProposalText(w io.Writer, s Style, file string, p discover.Proposal) {
 	fmt.Fprintln(w, s.paint(bold, "Clusters"))
-	var rows [][]string
+	rows := [][]string{{"CLUSTER", "REGION", "ZONES", "KUBERNETES", "NODES", "REPLICAS"}}
 	for _, c := range p.Clusters {
 		zones := strings.Join(c.Zones, ", ")
 		if zones == "" {
 			zones = s.paint(yellow, "no zones")
 		}
 		rows = append(rows, []string{
-			c.Cluster, c.Region, zones, c.Version, count(c.Nodes, "node", "nodes"), count(c.Replicas, "replica", "replicas"),
+			c.Cluster, c.Region, zones, c.Version, fmt.Sprint(c.Nodes), fmt.Sprint(c.Replicas),
 		})
 	}
 	Style{}.table(w, rows)
 	if len(p.LeftOut) > 0 {
-		fmt.Fprintf(w, "\n%s\n%s", s.paint(bold, "Left out"), LeftOutText(p.LeftOut))
+		fmt.Fprintf(w, "\n%s\n%s", s.paint(bold, "Skipped contexts"), LeftOutText(p.LeftOut))
 	}
 	for _, problem := range p.Problems {
 		if problem.Severity != regions.SeverityNote {
@@ -40,9 +40,9 @@ func ProposalText(w io.Writer, s Style, file string, p discover.Proposal) {
 	switch {
 	case len(p.Problems.Errors()) > 0:
 	case file == "":
-		fmt.Fprintln(w, "\nThe topology is valid. Write it into a file, read its comments, then: quorate plan -f FILE")
+		fmt.Fprintln(w, "\nThe topology is valid. Save it to a file, review its comments, then run: quorate plan -f FILE")
 	default:
-		fmt.Fprintf(w, "\n%s is written and valid. Read its comments, then: quorate plan -f %s\n", file, file)
+		fmt.Fprintf(w, "\nWrote %s. Review its comments, then run: quorate plan -f %s\n", file, file)
 	}
 }
 

@@ -17,14 +17,14 @@ import (
 // people who read the file later could not know.
 func Records(w io.Writer, s Style, zone string, records []dns.RecordSet, unread map[string]string) {
 	for _, cluster := range slices.Sorted(maps.Keys(unread)) {
-		fmt.Fprintf(w, "; %s does not answer: its records are missing here\n", cluster)
+		fmt.Fprintf(w, "; cluster %s is unreachable: its records are omitted\n", cluster)
 	}
 	rows := recordRows(records, func(name string) string { return name })
 	if len(rows) == 0 && len(unread) > 0 {
 		return
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(w, "; no replica has an address yet")
+		fmt.Fprintln(w, "; no replica has a pod IP yet")
 		return
 	}
 	if s.Width > 0 && lineWidth(rows) > s.Width {

@@ -41,10 +41,10 @@ notbank.example.com.  10  IN  A     10.1.0.9
 		{0, sampleRecords, nil, absolute},
 		{160, sampleRecords, nil, absolute},
 		{80, sampleRecords, nil, relative},
-		{80, nil, nil, "; no replica has an address yet\n"},
+		{80, nil, nil, "; no replica has a pod IP yet\n"},
 		// Nothing is said about replicas that nobody could look at.
-		{80, nil, map[string]string{"euw1": "refused"}, "; euw1 does not answer: its records are missing here\n"},
-		{0, sampleRecords, map[string]string{"euw1": "refused"}, "; euw1 does not answer: its records are missing here\n" + absolute},
+		{80, nil, map[string]string{"euw1": "refused"}, "; cluster euw1 is unreachable: its records are omitted\n"},
+		{0, sampleRecords, map[string]string{"euw1": "refused"}, "; cluster euw1 is unreachable: its records are omitted\n" + absolute},
 	} {
 		var out bytes.Buffer
 		Records(&out, Style{Width: tt.width}, "bank.example.com", tt.records, tt.unread)

@@ -29,13 +29,14 @@ type Rehearsal struct {
 func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal {
 	r := &Rehearsal{
 		out: t.Out, style: t.Style, json: t.JSON, steps: map[string]planner.Step{}, inForce: plan.Promise.InForce,
-		state: runState{deployment: plan.Deployment, promise: plan.Promise.WhileUpdating},
+		state: newRunState(plan),
 	}
 	for _, s := range plan.Steps {
 		r.steps[s.ID] = s
 	}
 	if !r.json {
-		t.Style.text(t.Out, fmt.Sprintf("Rehearsing %s on a model: %s, a replica back %s after it was restarted, soaks as declared.",
+		t.Style.text(t.Out, fmt.Sprintf("Simulating the plan for %s (%s). Assumes that a replica restarts in %s; soak times are as "+
+			"configured.",
 			plan.Deployment, count(len(plan.Clusters), "cluster", "clusters"), Briefly(restart)), 0)
 		for _, note := range plan.Notes {
 			t.Style.note(t.Out, note)
@@ -43,7 +44,7 @@ func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal
 		if p := plan.Promise; p.Guaranteed != nil {
 			steady, updating := survivalClaims(p.Failure, p.WhileUpdating, p.Guaranteed)
 			t.Style.note(t.Out, fmt.Sprintf("the simulation spreads the replicas evenly, but the manifests do not enforce that: in steady "+
-				"state %s %s; during an update it %s", plan.Deployment, steady, updating))
+				"state %s %s; during a run it %s", plan.Deployment, steady, updating))
 		}
 	}
 	return r
@@ -80,9 +81,9 @@ func (r *Rehearsal) done(e rollout.Event) {
 			r.worst = exposure
 		}
 		if step.Disruptive() {
-			line += r.style.paint(yellow, "; meanwhile "+exposure.String())
+			line += r.style.paint(yellow, "; during this step the database "+exposure.String())
 		} else {
-			line += "; afterwards " + exposure.String()
+			line += "; afterwards the database " + exposure.String()
 		}
 	}
 	r.say(e, line)
@@ -99,18 +100,22 @@ func (r *Rehearsal) End(err error) {
 	case r.json, err != nil && !errors.As(err, &stopped):
 		return
 	case err != nil:
-		r.style.text(r.out, r.style.paint(red, "The run would stop here")+", after "+Briefly(r.state.elapsed(r.ended))+".", narrationHang)
+		r.style.text(r.out, r.style.paint(red, "The run would stop at this step")+", after "+Briefly(r.state.elapsed(r.ended))+".",
+			narrationHang)
 		return
 	}
-	text := fmt.Sprintf("%s %s in %s", r.style.paint(green, "Rehearsed:"), steps(&r.state), Briefly(r.state.elapsed(r.ended)))
+	text := fmt.Sprintf("%s %s in %s of simulated time", r.style.paint(green, "Rehearsal complete:"), steps(&r.state),
+		Briefly(r.state.elapsed(r.ended)))
 	if r.soaks > 0 {
-		text += fmt.Sprintf(", %s of it soaks", Briefly(r.soaks))
-	}
-	if r.worst != nil {
-		text += "; at worst, " + r.worst.String()
-	}
-	if r.state.health != nil && !r.state.health.Unsure {
-		text += "; at the end, " + r.state.health.Exposure.String()
+		text += fmt.Sprintf(", including %s of soak time", Briefly(r.soaks))
 	}
 	r.style.text(r.out, text+".", narrationHang)
+	var rows [][]string
+	if r.worst != nil {
+		rows = append(rows, []string{"Lowest fault tolerance:", r.worst.String()})
+	}
+	if r.state.health != nil && !r.state.health.Unsure {
+		rows = append(rows, []string{"Final fault tolerance:", r.state.health.Exposure.String()})
+	}
+	r.style.table(r.out, rows)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -18,6 +19,50 @@ type runState struct {
 	ended      int // steps that are done or were done already
 	running    []runningStep
 	health     *rollout.Health
+	installing bool                       // a first installation, until all replicas have been ready
+	unstarted  map[regions.ReplicaID]bool // replicas that the run adds, until each has been ready
+}
+
+// newRunState returns the state before the first event.
+func newRunState(plan *planner.Plan) runState {
+	r := runState{
+		deployment: plan.Deployment, promise: plan.Promise.WhileUpdating, ends: plan.Destroys,
+		installing: plan.Installs(), unstarted: map[regions.ReplicaID]bool{},
+	}
+	for _, step := range plan.Steps {
+		if step.Traits().Replicas == planner.Adds && !step.Payload.Missing {
+			for _, id := range step.Payload.Targets {
+				r.unstarted[id] = true
+			}
+		}
+	}
+	return r
+}
+
+// pending reports whether a replica is expected to have no pod yet.
+func (r *runState) pending(id regions.ReplicaID) bool { return r.installing || r.unstarted[id] }
+
+// tolerance returns the current fault tolerance; nil if it is unknown or does not apply.
+func (r *runState) tolerance() *regions.Exposure {
+	if r.health == nil || r.health.Unsure || r.ends || r.installing {
+		return nil
+	}
+	return &r.health.Exposure
+}
+
+func (r *runState) observe(health *rollout.Health) {
+	if r.health = health; health == nil {
+		return
+	}
+	allReady := true
+	for _, replica := range health.Replicas {
+		if replica.State == rollout.ReplicaServing {
+			delete(r.unstarted, replica.ID)
+		} else {
+			allReady = false
+		}
+	}
+	r.installing = r.installing && !allReady
 }
 
 // runningStep is a step under way.
@@ -51,7 +96,7 @@ func (r *runState) take(e rollout.Event) {
 	case rollout.EventStepFail:
 		r.leave(e.Step)
 	case rollout.EventHealth:
-		r.health = e.Health
+		r.observe(e.Health)
 	case rollout.EventFault, rollout.EventNote, rollout.EventRunEnd:
 	}
 }

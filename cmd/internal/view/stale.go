@@ -12,7 +12,7 @@ import (
 // Stale says in lines for people why a saved plan may not run.
 func Stale(file string, moved []planner.Moved) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s is stale, and nothing was changed; since it was saved, this has changed:", file)
+	fmt.Fprintf(&text, "saved plan %s is stale and was not applied; changes since it was saved:", file)
 	for _, m := range moved {
 		fmt.Fprintf(&text, "\n  %s", m)
 	}

@@ -68,6 +68,8 @@ type Status struct {
 	certain  regions.Exposure       // with the replicas of silent clusters counted as running
 	tone     condition.Tone
 	work     condition.Work // of the run at work; empty: there is none
+	summary  string         // Sentence up to the next step
+	next     string         // the rest of Sentence; empty: there is no next step
 	still    bool           // leave out what changes with the time alone
 }
 
@@ -186,7 +188,7 @@ func find(observed []planner.Observation, cluster string) planner.Observation {
 			return o
 		}
 	}
-	return planner.Observation{Cluster: cluster, Unreachable: "not asked"}
+	return planner.Observation{Cluster: cluster, Unreachable: "not contacted"}
 }
 
 func (s *Status) cluster(c regions.Cluster, o planner.Observation) ClusterStatus {

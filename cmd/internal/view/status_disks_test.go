@@ -32,7 +32,7 @@ func (s *scene) hears(say func(h *fullness.Heard, id regions.ReplicaID, host str
 		}
 		h := fullness.Heard{State: o.State, Nodes: map[string]fullness.Node{}}
 		for _, pod := range o.State.Pods {
-			h.Nodes[pod.Node] = fullness.Node{Problem: "the kubelets may not be asked (nodes/proxy)"}
+			h.Nodes[pod.Node] = fullness.Node{Problem: "no permission to query the kubelets (nodes/proxy)"}
 			say(&h, pod.ID, planner.Host(s.topology, pod.ID))
 		}
 		heard = append(heard, h)
@@ -116,7 +116,7 @@ func diskScenes() map[string]stateScene {
 		"filling-silent":  {condition.SilentOnes, func(s *scene) { s.silent("euw1"); s.filled(91) }},
 		"fullness-unknown": {condition.Well, func(s *scene) {
 			s.hears(func(h *fullness.Heard, _ regions.ReplicaID, _ string) {
-				h.DatabaseProblem = "the database may not be asked (pods/exec)"
+				h.DatabaseProblem = "no permission to query the database (pods/exec)"
 			})
 		}},
 		"quota-has-room":      {condition.Well, func(s *scene) { s.sized(40, 30, false) }},
@@ -153,7 +153,7 @@ func diskScenes() map[string]stateScene {
 // The first sentence names the command that goes on with the volume that matters most, and machines get the same one.
 func TestWhatHelpsAVolume(t *testing.T) {
 	t.Parallel()
-	const apply, restart, all = "quorate apply", "quorate apply --restart-to-grow", "quorate replace --all"
+	const apply, restart, all = "quorate apply", "quorate apply --restart-to-expand", "quorate replace --all"
 	stage := func(stage regions.ResizeStage, minutes int) func(*scene) {
 		return func(s *scene) { s.growing(4, regions.Resize{Stage: stage, Since: s.ago(minutes)}) }
 	}
@@ -167,7 +167,7 @@ func TestWhatHelpsAVolume(t *testing.T) {
 		"long on the node":   {stage(regions.ResizeOnNode, 5), restart},
 		"as long as a run":   {func(s *scene) { stage(regions.ResizeOnNode, 2)(s); s.topology.Spec.Rollout.Timeout = "2m" }, restart},
 		"on no node":         {func(s *scene) { stage(regions.ResizeOnNode, 5)(s); s.observed[1].State.Pods[1].Node = "" }, apply},
-		"larger":             {func(s *scene) { s.volumes("5Gi", "standard") }, "quorate apply --new-disks"},
+		"larger":             {func(s *scene) { s.volumes("5Gi", "standard") }, "quorate apply --new-volumes-only"},
 		"larger, and remade": {func(s *scene) { s.volumes("5Gi", "standard"); s.remade() }, all},
 		"class, and remade":  {func(s *scene) { s.volumes("10Gi", "fast"); s.remade() }, all},
 	} {

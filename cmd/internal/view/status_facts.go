@@ -16,13 +16,15 @@ import (
 func (s *Status) judge() {
 	facts := s.facts()
 	s.State, s.tone = condition.Of(facts)
-	if s.Sentence = s.withFile(condition.Say(facts)); facts.Run != nil {
+	if facts.Run != nil {
 		s.work = facts.Run.Work
 	}
 	if s.still && facts.Run != nil {
 		facts.Run.Ready = nil // the time that is left changes without anything else
-		s.Sentence = s.withFile(condition.Say(facts))
 	}
+	summary, next := condition.Say(facts)
+	s.summary, s.next = s.withFile(summary), s.withFile(next)
+	s.Sentence = strings.TrimSpace(s.summary + " " + s.next)
 }
 
 // facts collects what was seen. All that the page says further down has to be among it, so that nobody reads that all is well above it.
@@ -171,26 +173,30 @@ func (s *Status) goes() string {
 	text := ""
 	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
 		if (roster{s}).diskGoes(m) && text == "" {
-			text = "The disk of " + m.ID.String() + " goes once its pod ends"
+			text = "the volume of " + m.ID.String() + " will be lost when its pod terminates"
 		}
 	})
 	for _, c := range s.Clusters {
 		if c.NamespaceGoes {
-			return "Somebody deleted the namespace of " + c.Name + ", and its replicas and their disks are about to go"
+			return namespaceText(c)
 		}
 	}
 	return text
+}
+
+func namespaceText(c ClusterStatus) string {
+	return "the namespace in " + c.Name + " is being deleted, along with its pods and PVCs"
 }
 
 // notAsked says what was not looked at: the names, or the database's own health.
 func (s *Status) notAsked() string {
 	text := ""
 	if s.Unasked {
-		text = "nobody asked the database whether it is healthy"
+		text = "database health was not checked"
 	}
 	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
 		if m.NameOK == nameUnknown && m.NameError == "" {
-			text = "nobody looked at the names"
+			text = "DNS records were not checked"
 		}
 	})
 	return text
@@ -199,17 +205,18 @@ func (s *Status) notAsked() string {
 // other is the first thing that is not well and has no state of its own; empty: there is none.
 func (s *Status) other(f condition.Facts) string {
 	if s.unsure != nil {
-		return "the records differ: " + regions.OneLine(s.unsure.Error())
+		return "the state ConfigMaps disagree: " + regions.OneLine(s.unsure.Error())
 	}
 	for _, c := range s.Clusters {
 		switch {
 		case c.Leaves:
 			return leavesText(c)
 		case c.Evacuation != nil && c.Evacuation.Doubt != "":
-			return "it is not certain whether region " + c.Region + " is evacuated: `quorate plan` says how to settle it"
+			return "the evacuation state of region " + c.Region + " is unclear; run `quorate plan` to see how to resolve it"
 		case c.Lease != nil && c.Lease.Expired:
-			return "a run that is probably dead has the lock of " + c.Name + ": `quorate unlock " + regions.InLine(c.Lease.run) +
-				"` frees it, and so does the next run that changes something"
+			return "the lock in " + c.Name + " has expired, so its run has probably crashed; release it with `quorate unlock " +
+				regions.InLine(c.Lease.run) +
+				"`, or let the next run take it over"
 		}
 		for _, p := range c.Pools {
 			if text := cmp.Or(poolTrouble(c, p), (roster{s}).surplus(c, p)); text != "" {
@@ -227,7 +234,7 @@ func (s *Status) other(f condition.Facts) string {
 		return text
 	}
 	if f.WayBack {
-		return "a run failed: `quorate rollback` puts back what ran before it"
+		return "a run failed; run `quorate rollback` to revert it"
 	}
 	return roster{s}.firstLeftClaim()
 }
@@ -236,13 +243,15 @@ func poolTrouble(c ClusterStatus, p PoolStatus) string {
 	name := c.Name + "/" + p.Name
 	switch {
 	case p.BeingDeleted:
-		return "the StatefulSet " + name + " is being deleted: once it is gone, `quorate apply` makes it anew"
+		return "StatefulSet " + name + " is being deleted; when it is gone, run `quorate apply` to recreate it"
 	case p.Hold == "gone":
-		return "the StatefulSet " + name + " is gone: `quorate apply` makes it anew"
+		return "StatefulSet " + name + " is missing; run `quorate apply` to recreate it"
 	case p.Hold == "released":
-		return "the controller of " + name + " restarts pods by itself: `quorate release --take-back " + c.Name + "` ends that"
+		return "the partition of StatefulSet " + name + " is released, so a pod template change restarts pods without quorum checks; " +
+			"pin it with `quorate release --undo " + c.Name + "`"
 	case p.Hold == "updating", p.Hold == "not held":
-		return name + " is not held, so that a change of its template restarts pods: `quorate apply` holds it"
+		return "the partition of StatefulSet " + name + " is not pinned, so a pod template change restarts pods; run `quorate apply` to " +
+			"pin it"
 	}
 	return ""
 }
@@ -259,7 +268,7 @@ func (s *Status) wrongNames() string {
 		return ""
 	}
 	slices.Sort(wrong)
-	return fmt.Sprintf("no name server gives the right address of %s: `quorate dns verify` shows what each answers",
+	return fmt.Sprintf("DNS does not resolve to the pod IP of %s; run `quorate dns verify` for details",
 		strings.Join(wrong[:1], "")+more(len(wrong)-1))
 }
 

@@ -27,15 +27,15 @@ func amount(bytes int64) string {
 }
 
 func diskText(f fullness.Figure) string {
-	name, whose := "of "+regions.InLine(f.ID.String()), "the database"
+	name, whose := "the volume of "+regions.InLine(f.ID.String()), "the database"
 	if f.Claim != "" {
-		name, whose = f.ID.Cluster+"/"+regions.InLine(f.Claim), "its kubelet"
+		name, whose = "PVC "+f.ID.Cluster+"/"+regions.InLine(f.Claim), "the kubelet"
 	}
-	return fmt.Sprintf("the fullest disk, %s, is %d%% full (%s of %s, says %s)", name, f.Percent, amount(f.Used), amount(f.Of), whose)
+	return fmt.Sprintf("%s is the fullest, at %d%% (%s of %s, reported by %s)", name, f.Percent, amount(f.Used), amount(f.Of), whose)
 }
 
 func quotaText(f fullness.Figure) string {
-	return fmt.Sprintf("the data of %s takes %d%% of its quota (%s of %s, with %s in use)", regions.InLine(f.ID.String()), f.Percent,
+	return fmt.Sprintf("%s uses %d%% of its storage quota (%s of %s; %s after defragmentation)", regions.InLine(f.ID.String()), f.Percent,
 		amount(f.Used), amount(f.Of), amount(f.InUse))
 }
 
@@ -49,9 +49,9 @@ func (g gauge) disk() condition.Advice {
 	switch {
 	case f.Percent < fullness.Urgent:
 	case slices.ContainsFunc(g.s.Volumes, func(v VolumeStatus) bool { return v.ID == f.ID && v.Fit == regions.TooSmall }):
-		out.Next = "the topology asks for a larger one already"
+		out.Next = "the topology already specifies a larger size"
 	default:
-		out.Next = "raise " + sizeField(g.s.topology, f.ID.Cluster) + ", then `quorate apply` enlarges the volumes"
+		out.Next = "increase " + sizeField(g.s.topology, f.ID.Cluster) + ", then run `quorate apply` to expand the PVCs"
 	}
 	return out
 }
@@ -60,7 +60,7 @@ func (g gauge) disk() condition.Advice {
 func sizeField(t *regions.Topology, cluster string) string {
 	switch c, _ := t.ClusterByName(cluster); {
 	case t.Spec.Base != "":
-		return "the size in the volumeClaimTemplates of your base"
+		return "the size in the volumeClaimTemplates of your manifests"
 	case c.Storage.Size != "":
 		return "storage.size of cluster " + cluster
 	}
@@ -80,15 +80,15 @@ func (g gauge) quota() condition.Advice {
 	if r == nil || r.Way == nil {
 		return out
 	}
-	switch raise := "raise " + r.Way.Field + ", which must stay below " + g.quotaLimit() + ", then `quorate apply`"; {
+	switch raise := "increase " + r.Way.Field + " (keep it below " + g.quotaLimit() + "), then run `quorate apply`"; {
 	case r.Way.Needs == fullness.NeedsOnlyToDisarm:
-		out.Next = "`" + r.Way.Disarm + "`, since all members have room again"
+		out.Next = "all members are below the quota again, so clear the alarm with `" + r.Way.Disarm + "`"
 	case len(r.Quotas) > 0 && regions.Bytes(g.s.topology.Spec.DataQuota) > r.Quotas[0].Of:
-		out.Next = "`quorate apply` gives the members the larger quota that the topology has"
+		out.Next = "run `quorate apply` to roll out the larger quota in the topology"
 	case r.Way.Needs == fullness.NeedsRoom || len(r.Way.Defragment) == 0:
 		out.Next = raise
 	default:
-		out.Next = "defragment the members by the commands below; or " + raise
+		out.Next = "defragment the members with the commands below, or " + raise
 	}
 	return out
 }
@@ -99,7 +99,7 @@ func (g gauge) facts() (noSpace, filling *condition.Advice) {
 	r := g.s.Fullness
 	switch {
 	case r != nil && r.Alarm != "":
-		quota.What = strings.TrimSuffix("The database takes no writes (alarm "+r.Alarm+"): "+quota.What, ": ")
+		quota.What = strings.TrimSuffix(alarmText(r.Alarm)+": "+quota.What, ": ")
 		return &quota, nil
 	case quota.Next != "" && (disk.Next == "" || r.Quotas[0].Percent >= r.Disks[0].Percent):
 		return nil, &quota
@@ -114,49 +114,51 @@ func (g gauge) explains(problem string) bool {
 	return g.s.State == condition.NoSpace && strings.Contains(problem, g.s.Fullness.Alarm)
 }
 
-// text writes the figures as far as the first sentence has not, what is not known, and the way out.
-func (g gauge) text(w io.Writer, style Style) {
+func alarmText(alarm string) string { return "the database rejects writes (alarm " + alarm + ")" }
+
+// details returns the usage figures that the summary lacks, and says which are unknown.
+func (g gauge) details(style Style) []string {
 	r := g.s.Fullness
 	if r == nil {
-		return
+		return nil
 	}
+	var out []string
 	if r.Alarm != "" && g.s.State != condition.NoSpace {
-		style.text(w, style.paint(red, "The database takes no writes (alarm "+r.Alarm+")"), 2)
+		out = append(out, style.paint(red, alarmText(r.Alarm)))
 	}
-	for _, a := range []condition.Advice{g.quota(), g.disk()} {
-		g.s.advise(w, style, a)
-	}
+	out = append(out, g.s.advise(style, g.quota()), g.s.advise(style, g.disk()))
 	for _, u := range r.Unknown {
-		style.text(w, style.paint(faint, g.unknownText(u)), 2)
+		out = append(out, style.paint(faint, g.unknownText(u)))
 	}
-	if r.Way != nil && len(r.Way.Defragment) > 0 {
+	return out
+}
+
+// remedy writes the commands that free up space, if there are any.
+func (g gauge) remedy(w io.Writer, style Style) {
+	if r := g.s.Fullness; r != nil && r.Way != nil && len(r.Way.Defragment) > 0 {
 		wayText(w, style, *r.Way, g.quotaLimit())
 	}
 }
 
-// advise writes a finding unless the first sentence has it: in yellow if something is to be done.
-func (s *Status) advise(w io.Writer, style Style, a condition.Advice) {
-	if a.What == "" || strings.Contains(s.Sentence, a.What) {
-		return
+// advise returns a finding unless the summary has it: in yellow if something is to be done.
+func (s *Status) advise(style Style, a condition.Advice) string {
+	switch {
+	case strings.Contains(s.Sentence, a.What):
+		return ""
+	case a.Next != "":
+		return style.paint(yellow, a.What+"; "+a.Next)
 	}
-	line := a.What
-	if strings.HasPrefix(line, "the ") {
-		line = "T" + line[1:]
-	}
-	if a.Next != "" {
-		line = style.paint(yellow, line+": "+a.Next)
-	}
-	style.text(w, line, 2)
+	return a.What
 }
 
 func (g gauge) unknownText(u fullness.Unknown) string {
 	all := 0
 	g.s.members(func(ClusterStatus, PoolStatus, ReplicaStatus) { all++ })
-	of := " of " + regions.InLine(u.Replicas[0].String()) + more(len(u.Replicas)-1)
+	of := " for " + regions.InLine(u.Replicas[0].String()) + more(len(u.Replicas)-1)
 	if len(u.Replicas) == all && !g.s.silent() {
 		of = ""
 	}
-	return "Not known how full the " + u.What + "s" + of + " are: " + regions.OneLine(u.Why)
+	return u.What + " usage is unknown" + of + ": " + regions.OneLine(u.Why)
 }
 
 // wayText writes the commands that make room. They are not wrapped, so that they can be copied.
@@ -170,29 +172,29 @@ func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 			fmt.Fprintln(w, "    "+unbroken(command))
 		}
 	}
-	style.heading(w, "To make room")
+	style.heading(w, "To free up space")
 	style.text(w, "  "+map[fullness.Need]string{
-		fullness.NeedsRoom:       "Defragmentation alone would not help: too much is in use.",
-		fullness.NeedsDefragment: "Defragmentation gives enough back.",
-		fullness.MayNeedRoom:     "Defragmentation alone may help: try it first if you have compacted already.",
+		fullness.NeedsRoom:       "Defragmentation alone will not free enough space: most of the quota holds live data.",
+		fullness.NeedsDefragment: "Defragmentation will free enough space.",
+		fullness.MayNeedRoom:     "Defragmentation may free enough space. If you have already compacted, try it first.",
 	}[way.Needs], 2)
-	raise := "Either raise " + way.Field + ", and keep it below " + limit + ". The update restarts one member at a time"
+	raise := "Either increase " + way.Field + " (keep it below " + limit + "). The update restarts one member at a time"
 	if way.Disarm != "" {
-		raise += ", and disarms the alarm after the last"
+		raise += ", then disarms the alarm"
 	}
 	step(raise+":", "quorate apply")
-	step("Or delete keys that you can do without:", way.Delete)
-	step("Then call `quorate status` again, for the newest revision, and give up the history before it:", way.Compact)
+	step("Or delete keys that you no longer need:", way.Delete)
+	step("Then re-run `quorate status` to get the latest revision, and compact the history up to it:", way.Compact)
 	then := "Then"
 	if way.Delete == "" {
 		then = "Or"
 	}
-	step(then+" defragment one member at a time, while all others are up: it serves nobody meanwhile.", way.Defragment...)
+	step(then+" defragment one member at a time, while all others are up. A member serves no requests during defragmentation:",
+		way.Defragment...)
 	if way.LivenessSeconds > 0 {
 		style.text(w, fmt.Sprintf("  The liveness probe restarts a member after about %s of defragmentation, which aborts it without data "+
-			"loss. If it takes longer, raise livenessProbe.failureThreshold and the quota in one `quorate apply`, then defragment.",
+			"loss. If it takes longer, increase livenessProbe.failureThreshold and the quota in one `quorate apply`, then defragment.",
 			time.Duration(way.LivenessSeconds)*time.Second), 2)
 	}
-	step("After the last one, have the database take writes again:", way.Disarm)
-	fmt.Fprintln(w)
+	step("Finally, disarm the alarm to allow writes again:", way.Disarm)
 }

@@ -80,12 +80,14 @@ func (s roster) listTrouble(c ClusterStatus) string {
 	joins := slices.ContainsFunc(s.Moves, func(m MoveStatus) bool { return m.ID.Cluster == c.Name && m.Kind != regions.MoveLeaves })
 	switch {
 	case c.MemberList == listMissing:
-		return fmt.Sprintf("The list of members is missing in %s (ConfigMap %s), and no replica that reads it can start there", c.Name,
+		return fmt.Sprintf("the member list is missing in %s (ConfigMap %s), so pods that read it cannot start there", c.Name,
 			regions.MemberListName(s.Deployment))
 	case c.MemberList == listFounding && regions.HoldsData(s.topology, s.states):
-		return "The list of members is still open in " + c.Name + ": replicas with empty disks would found a second database"
+		return "the member list in " + c.Name + " is still open for bootstrap, so replicas with empty volumes would bootstrap a second " +
+			"database"
 	case c.MemberList == listOpen && !joins:
-		return "The list of members is still open in " + c.Name + ": a replica with an empty disk might take a former member's place"
+		return "the member list in " + c.Name + " is still open for joining, so a replica with an empty volume could start under a " +
+			"previous member's identity"
 	}
 	return ""
 }
@@ -147,11 +149,11 @@ func outsider(state regions.ClusterState, id regions.ReplicaID, set regions.Stat
 	counted := len(members) > 0 || state.Members == nil && id.Ordinal < state.Record.Returning[id.Pool]
 	switch {
 	case len(members.Unstarted()) > 0:
-		return neverStarted, "it has never started since the installation"
+		return neverStarted, "it has not started since the installation"
 	case counted && pod == nil && id.Ordinal >= set.Replicas && len(regions.DisksOf(state, id, time.Time{})) == 0:
-		return noDisk, "it is a member, and its cluster has no disk of it"
+		return noDisk, "it is still a database member, but its PVC no longer exists"
 	case pod != nil && pod.KeepsEnding() && pod.Revision == set.CurrentRevision: // it has run with that template
-		return keepsFailing, "it keeps failing, as a member does whose disk is empty or damaged"
+		return keepsFailing, "its pod is crash-looping, possibly because its volume is empty or corrupt"
 	}
 	return "", ""
 }
@@ -165,11 +167,11 @@ func (s roster) diskGoes(m ReplicaStatus) bool {
 func (s roster) help(r Replacement) string {
 	switch {
 	case r.Needs != "":
-		return "`" + r.Command + "`, which needs `" + r.Needs + "` in the topology first"
+		return "set `" + r.Needs + "` in the topology, then run `" + r.Command + "`"
 	case r.Reason == keepsFailing:
-		return "`" + r.Command + "`, if `" + s.look(r.ID, true) + "` shows that its disk is the reason"
+		return "check `" + s.look(r.ID, true) + "`; if the volume is the cause, run `" + r.Command + "`"
 	}
-	return "`" + r.Command + "` makes it a new member"
+	return "run `" + r.Command + "` to replace it with a new member"
 }
 
 // replace are the replicas to replace, for the first sentence.
@@ -187,29 +189,31 @@ func (s roster) surplus(c ClusterStatus, p PoolStatus) string {
 	if c.Evacuation != nil || c.Leaves || !slices.ContainsFunc(p.Members, waits) {
 		return ""
 	}
-	text := fmt.Sprintf("%s/%s has %d replicas, and the topology asks for %d", c.Name, p.Name, p.Replicas, p.Want)
+	text := fmt.Sprintf("StatefulSet %s/%s has %d replicas while the topology specifies %d", c.Name, p.Name, p.Replicas, p.Want)
 	switch {
 	case s.topology.DeclaresMembers():
-		return text + ": removing the others needs `membership: " + regions.MembershipDynamic + "` first"
+		return text + "; to scale down, first set `membership: " + regions.MembershipDynamic + "`"
 	case !s.Removes || p.byHand:
-		return text + ": `quorate plan` says what to do"
+		return text + "; run `quorate plan` for details"
 	}
-	return text + ": `quorate apply` removes the others"
+	return text + "; run `quorate apply` to scale down"
 }
 
 // leavesText says what becomes of a cluster that the topology's file no longer has.
 func leavesText(c ClusterStatus) string {
-	text := fmt.Sprintf("%s (context %s) is no longer in the topology: `quorate apply` takes it out", c.Name, regions.InLine(c.Context))
+	text := fmt.Sprintf("cluster %s (context %s) is no longer in the topology; run `quorate apply` to remove it from the deployment",
+		c.Name, regions.InLine(c.Context))
 	if !c.Reachable {
-		text += "; if it is gone for good, with --without " + c.Region
+		text += "; if the cluster is permanently lost, add --exclude-region " + c.Region
 	}
 	return text
 }
 
 // leftClaim warns of a disk that was given up under its own name.
 func leftClaim(cluster string, k KeptStatus) string {
-	return fmt.Sprintf("claim %s in %s has the disk of a former member, and scaling its StatefulSet up by hand would start that: "+
-		"`quorate volumes delete %[2]s/%[1]s` deletes it", regions.InLine(k.Claim), cluster)
+	return fmt.Sprintf("PVC %s in %s holds the data of a removed member, which would start again if the StatefulSet were scaled up "+
+		"manually; "+
+		"delete it with `quorate volumes delete %[2]s/%[1]s`", regions.InLine(k.Claim), cluster)
 }
 
 // firstLeftClaim warns of the first such disk; empty: there is none.
@@ -229,12 +233,12 @@ func (s roster) listLine(c ClusterStatus) string {
 	case s.work == condition.Installing, strings.Contains(s.Sentence, what):
 		return ""
 	case c.MemberList == listFounding && slices.ContainsFunc(s.Replace, func(r Replacement) bool { return r.Reason == neverStarted }):
-		return what + "; it is closed once every member has started or was replaced"
+		return what + "; the list is closed once every member has started or been replaced"
 	}
-	return what + "; `quorate apply` mends that"
+	return what + "; run `quorate apply` to fix it"
 }
 
-// memberLines are what the page says about the members of a cluster, below their table.
+// memberLines are what the page says about the members of a cluster.
 func (s roster) memberLines(style Style, c ClusterStatus) []string {
 	var out []string
 	add := func(colour, line string) {
@@ -245,13 +249,13 @@ func (s roster) memberLines(style Style, c ClusterStatus) []string {
 	add(yellow, s.listLine(c))
 	for _, m := range s.Moves {
 		if m.ID.Cluster == c.Name {
-			add(yellow, regions.InLine(m.ID.Pod())+" "+m.words())
+			add(yellow, regions.InLine(m.ID.String())+" "+m.words())
 		}
 	}
 	for _, r := range s.Replace {
 		said := strings.Contains(s.Sentence, r.Why) && strings.Contains(s.Sentence, s.help(r))
 		if r.ID.Cluster == c.Name && !said && s.Wrong == "" && s.work != condition.Installing {
-			add(red, r.ID.Pod()+": "+r.Why+": "+s.help(r))
+			add(red, r.ID.String()+" is down: "+r.Why+"; "+s.help(r))
 		}
 	}
 	for _, p := range c.Pools {
@@ -276,5 +280,5 @@ func (s roster) keptLine() string {
 	if n == 0 {
 		return ""
 	}
-	return count(n, "disk of a former member is kept", "disks of former members are kept") + ": see `quorate volumes`"
+	return count(n, "PVC of a removed member is retained", "PVCs of removed members are retained") + "; see `quorate volumes`"
 }

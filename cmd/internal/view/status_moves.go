@@ -37,13 +37,13 @@ func movesOf(state regions.ClusterState) []MoveStatus {
 	return out
 }
 
-// word says in a word which way a replica goes.
+// word says which way a replica goes.
 func word(kind regions.MoveKind) string {
 	switch kind {
 	case regions.MoveJoins:
 		return "joining"
 	case regions.MoveLeaves:
-		return "leaving"
+		return "being decommissioned"
 	case regions.MoveReplaced:
 		return "being replaced"
 	}
@@ -54,14 +54,14 @@ func word(kind regions.MoveKind) string {
 func (m MoveStatus) words() string {
 	switch {
 	case m.Kind == regions.MoveLeaves && m.Gone:
-		return "has left the database; its pod and its disk are next"
+		return "is decommissioned; its pod has yet to be deleted and its PVC retained"
 	case m.Holds > 0:
 		return "is " + word(m.Kind) + ", with " + toMove(m.Holds)
 	}
 	return "is " + word(m.Kind)
 }
 
-func toMove(n int) string { return count(n, "copy", "copies") + " of data still to move" }
+func toMove(n int) string { return count(n, "data replica", "data replicas") + " left to move" }
 
 func (s roster) moveOf(id regions.ReplicaID) regions.MoveKind {
 	if at := slices.IndexFunc(s.Moves, func(m MoveStatus) bool { return m.ID == id }); at >= 0 {
@@ -105,7 +105,7 @@ func (s roster) byMoves(r *condition.Run) {
 
 func leavers(names []string) string {
 	if len(names) == 1 {
-		return names[0] + " is leaving"
+		return names[0] + " is being decommissioned"
 	}
-	return fmt.Sprintf("%s%s are leaving", names[0], more(len(names)-1))
+	return fmt.Sprintf("%s%s are being decommissioned", names[0], more(len(names)-1))
 }

@@ -103,7 +103,7 @@ func endedEarly(r regions.KnownRun) (at time.Time, how string) {
 	if r.ID == "" {
 		return at, ""
 	}
-	return r.Told, "died, and was last heard of"
+	return r.Told, "has probably crashed; it last reported progress"
 }
 
 // halfDone reports whether the clusters show that a run ended early. If run is empty, no lock counts.

@@ -22,7 +22,7 @@ type stateScene struct {
 func stateScenes() map[string]stateScene {
 	out := map[string]stateScene{
 		"well":          {condition.Well, func(*scene) {}},
-		"wrong-cluster": {condition.WrongCluster, func(s *scene) { s.wrong = "use1: its context leads to another cluster" }},
+		"wrong-cluster": {condition.WrongCluster, func(s *scene) { s.wrong = "use1: the context points to a different cluster" }},
 		"unknown":       {condition.Unknown, func(s *scene) { s.silent("use1", "usw1", "euw1") }},
 		"corrupt": {condition.Corrupt, func(s *scene) {
 			for _, o := range s.observed {
@@ -153,7 +153,7 @@ func workScenes() map[string]stateScene {
 		}},
 		"drilling": {condition.Code(condition.Drilling), func(s *scene) {
 			s.down("use1", 0, 1, 2)
-			s.run("quorate drill run", "", regions.Change{Kind: regions.ChangeDrilled, To: "lose region us-east1 for 5m0s"})
+			s.run("quorate drill run", "", regions.Change{Kind: regions.ChangeDrilled, To: "Stop region us-east1 for 5m0s"})
 		}},
 		"removing": {condition.Code(condition.Removing), func(s *scene) {
 			s.run("quorate destroy", "", regions.Change{Kind: regions.ChangeRemoved})
@@ -164,6 +164,13 @@ func workScenes() map[string]stateScene {
 			s.record(func(r *regions.Record) { r.Database = regions.DatabaseRecord{} })
 			s.run("quorate apply", "", regions.Change{Kind: regions.ChangeInstalled, To: "v25.4.1"})
 			s.down("usw1", 0, 1, 2)
+		}},
+		"installing-without-quorum": {condition.Code(condition.Installing), func(s *scene) {
+			s.record(func(r *regions.Record) { r.Database = regions.DatabaseRecord{} })
+			s.run("quorate apply", "", regions.Change{Kind: regions.ChangeInstalled, To: "v25.4.1"})
+			s.down("use1", 1, 2)
+			s.down("usw1", 0, 1, 2)
+			s.in("euw1").State.Pods = nil
 		}},
 		"changing": {condition.Code(condition.Changing), at("quorate apply", regions.Change{Kind: regions.ChangeObjects, To: "ConfigMap"})},
 	}

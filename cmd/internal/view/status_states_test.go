@@ -43,7 +43,7 @@ spec:
   image: cockroachdb/cockroach:v25.4.1
   storage: {size: 1Gi, className: standard}
   tls: {mode: disabled}
-  dns: {zone: bank.example.com}
+  dns: {zone: bank.example.com, authorities: ["127.0.0.1:53"]}
   regions:
     - {name: us-east1, clusters: [{name: use1, replicas: 3, zones: [a, b, c]}]}
     - {name: us-west1, clusters: [{name: usw1, replicas: 3, zones: [a, b, c]}]}
@@ -147,7 +147,7 @@ func (s *scene) evacuated(pods int) {
 
 func (s *scene) status() *Status {
 	out := NewStatus(s.topology, s.observed, s.now)
-	out.WayOut, out.Wrong, out.Authority = s.wayOut, s.wrong, "name server 10.0.0.53:53"
+	out.WayOut, out.Wrong, out.Authority = s.wayOut, s.wrong, "DNS is checked at 127.0.0.1:53"
 	out.Unwell, out.Wanted, out.Removes = s.unwell, s.wanted, true
 	out.Fullness, out.Corruption = s.fullness, s.corrupt
 	out.CompareVolumes(s.desired)

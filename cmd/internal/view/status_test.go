@@ -65,7 +65,7 @@ func TestStatus(t *testing.T) {
 		if strings.HasPrefix(name, "bank-0.") {
 			return []string{"10.0.0.9"}, nil
 		}
-		return nil, errors.New("the name server is silent")
+		return nil, errors.New("i/o timeout")
 	})
 	var out bytes.Buffer
 	s.Text(&out, Style{})

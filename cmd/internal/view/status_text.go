@@ -1,167 +1,241 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
-// Text prints the status for people.
+// Text prints the status for people: the state in one sentence, an overview, tables, and the details that fit in none of these.
 func (s *Status) Text(w io.Writer, style Style) {
 	s.judge()
 	style.text(w, style.paint(map[condition.Tone]string{condition.Good: green, condition.Fair: yellow, condition.Bad: red}[s.tone],
-		s.Sentence), 2)
-	fmt.Fprintln(w)
-	style.text(w, style.paint(bold, s.Deployment)+"  "+style.paint(faint, s.database()), 2)
-	for _, c := range s.Clusters {
-		s.clusterText(w, style, c)
+		s.summary), 2)
+	if s.next != "" {
+		style.text(w, s.next, 2)
 	}
+	page := statusPage{s, style}
 	fmt.Fprintln(w)
-	for _, line := range s.more(style) {
-		if line != "" {
-			style.text(w, line, 2)
+	style.writeTable(w, "", page.overview())
+	for _, rows := range [][][]string{page.clusters(), page.statefulSets(), page.replicas()} {
+		if len(rows) > 1 {
+			fmt.Fprintln(w)
+			style.headedTable(w, "", rows)
 		}
 	}
-	shelf{s}.summary(w, style)
-	gauge{s}.text(w, style)
-	style.text(w, style.paint(faint, s.Authority), 2)
-}
-
-// more has what is to be said of all clusters together, as far as the first sentence has not.
-func (s *Status) more(style Style) []string {
-	var out []string
-	if !s.nothingThere() && s.State != condition.Well && s.State != condition.Corrupt { // readiness is meaningless during that alarm
-		out = append(out, s.exposureLine(style))
-	}
-	out = append(out, style.paint(yellow, planner.SharedNamesWarning(s.SharedNames)))
-	for _, problem := range s.Unwell {
-		if problem = regions.OneLine(problem); !strings.Contains(s.Sentence, problem) && !(gauge{s}).explains(problem) {
-			out = append(out, style.paint(yellow, problem))
+	if details := page.details(); len(details) > 0 {
+		style.heading(w, "Details")
+		for _, line := range details {
+			style.text(w, "  - "+line, 4)
 		}
 	}
-	if s.Upgrade != nil && s.State != condition.UpgradeOpen {
-		out = append(out, s.Upgrade.line())
-	}
-	if s.WayOut != nil && !strings.Contains(s.Sentence, "`quorate rollback`") {
-		out = append(out, "Run "+regions.InLine(s.WayOut.Failed)+" failed. To put back what ran before it: `quorate rollback`")
-	}
-	if s.Pause != nil && s.State != condition.Paused {
-		out = append(out, fmt.Sprintf("Paused by %s at %s: no run takes a replica down until `quorate resume`", regions.InLine(s.Pause.By),
-			s.Pause.At.UTC().Format(time.RFC3339)))
-	}
-	if s.State != condition.Certificates {
-		out = append(out, s.Certificates.line(s.Time))
-	}
-	return append(out, roster{s}.keptLine())
+	gauge{s}.remedy(w, style)
 }
 
-func (s *Status) database() string {
+// statusPage renders the parts of a status.
+type statusPage struct {
+	*Status
+	style Style
+}
+
+func (p statusPage) overview() [][]string {
+	rows := [][]string{
+		{"Deployment:", p.Deployment},
+		{"Database ID:", p.database()},
+		{"DNS zone:", p.Zone},
+		{"DNS check:", p.dnsCheck()},
+		{"Survival goal:", survivalGoal(p.Promise, p.WhileUpdating)},
+		{"Fault tolerance:", p.faultTolerance()},
+	}
+	return slices.DeleteFunc(rows, func(row []string) bool { return row[1] == "" })
+}
+
+func (p statusPage) database() string {
 	switch {
-	case s.unsure != nil:
-		return "the records differ: " + s.unsure.Error()
-	case s.DatabaseID == "":
-		return "no database recorded"
+	case p.unsure != nil:
+		return "the state ConfigMaps disagree: " + p.unsure.Error()
+	case p.DatabaseID == "":
+		return ""
 	}
-	return "database " + regions.InLine(s.DatabaseID)
+	return regions.InLine(p.DatabaseID)
 }
 
-func (s *Status) clusterText(w io.Writer, style Style, c ClusterStatus) {
-	style.heading(w, c.Region+" / "+c.Name)
-	if e := c.Evacuation; e != nil && e.Doubt != "" {
-		style.text(w, "  "+style.paint(yellow, fmt.Sprintf("whether it is evacuated is not certain: %s; `quorate plan` says how to "+
-			"settle it", e.Doubt)), 4)
-	} else if e != nil {
-		style.text(w, "  "+style.paint(yellow, fmt.Sprintf("evacuated at %s by run %s: no command starts replicas here until `quorate "+
-			"region restore %s`", e.At.UTC().Format(time.RFC3339), regions.InLine(e.By), c.Region)), 4)
-	}
-	if c.Leaves && !strings.Contains(s.Sentence, leavesText(c)) {
-		style.text(w, "  "+style.paint(yellow, leavesText(c)), 4)
-	}
-	if !c.Reachable {
-		style.text(w, "  "+style.paint(red, "does not answer: "+c.Error), 4)
-		return
-	}
-	style.text(w, "  "+style.paint(faint, c.Version+"; "+lockLine(c.Lease)), 4)
-	if c.NamespaceGoes {
-		style.text(w, "  "+style.paint(red, "somebody deleted the namespace: these replicas and their disks are about to go"), 4)
-	}
-	s.poolsText(w, style, c)
-	for _, line := range (roster{s}).memberLines(style, c) {
-		style.text(w, "  "+line, 4)
-	}
+// dnsCheck says how DNS was checked, if that matters: a lookup failed or was skipped, or only a temporary DNS server was queried.
+func (p statusPage) dnsCheck() string {
+	temporary := len(p.topology.NameServers()) == 0 && p.topology.NameServerInCluster() == nil
+	text := ""
+	p.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		if temporary || m.NameOK != nameRight && !p.awaitsDNS(m) {
+			text = p.Authority
+		}
+	})
+	return text
 }
 
-func (s *Status) poolsText(w io.Writer, style Style, c ClusterStatus) {
-	for _, p := range c.Pools {
-		hold := p.Hold
-		if p.BeingDeleted {
-			hold = "being deleted"
+// faultTolerance is based on pod readiness. Replicas in unreachable clusters count as down, although they may be up.
+func (p statusPage) faultTolerance() string {
+	var unreachable []string
+	for _, c := range p.Clusters {
+		if !c.Reachable {
+			unreachable = append(unreachable, c.Name)
 		}
-		style.text(w, fmt.Sprintf("  %s: %d of %d replicas, partition %d (%s)", p.Name, p.Replicas, p.Want, p.Partition, hold), 4)
-		if p.Hold == "released" {
-			fmt.Fprintf(w, "    %s\n", style.paint(yellow, "its controller restarts pods by itself when the template changes; to stop "+
-				"that: quorate release --take-back "+c.Name))
-		}
-		var rows [][]string
-		for _, m := range p.Members {
-			rows = append(rows, []string{"  " + m.ID.Pod(), readiness(style, m), m.Zone, m.Node, imageTag(m.Image), nameText(style, m)})
-		}
-		style.table(w, rows)
-		for _, m := range p.Members {
-			if brief(m.Trouble) != m.Trouble {
-				style.text(w, "    "+style.paint(faint, m.ID.Pod()+": "+regions.InLine(m.Trouble)), 6)
-			}
-			if (roster{s}).diskGoes(m) {
-				style.text(w, "    "+style.paint(red, m.ID.Pod()+": "+m.DiskGoes+"; `quorate plan` says what to do"), 6)
-			}
-		}
-		shelf{s}.poolText(w, style, c.Name, p)
 	}
+	text := p.Exposure.String()
+	switch {
+	case p.nothingThere(), p.State == condition.Corrupt: // readiness is meaningless during that alarm
+		return ""
+	case len(unreachable) == len(p.Clusters):
+		return "unknown"
+	case p.work == condition.Installing, len(unreachable) == 0 && !regions.HoldsData(p.topology, p.states):
+		return notInitialised
+	case !p.Exposure.Available():
+		text = p.style.paint(red, text)
+	case p.Promise != regions.FailureNone && !p.Exposure.Survives[p.Promise]:
+		text = p.style.paint(yellow, text)
+	}
+	if len(unreachable) > 0 {
+		text += ", counting the replicas in " + strings.Join(unreachable, ", ") + " as down"
+	}
+	if rule := weakestRule(p.Replication); rule != "" {
+		text += ", based on " + rule
+	}
+	return text
 }
 
-// brief shortens a problem for a cell of the table to its reason. The whole message is below the table.
+func (p statusPage) clusters() [][]string {
+	rows := [][]string{{"CLUSTER", "REGION", "STATUS", "KUBERNETES", "LOCK"}}
+	for _, c := range p.Clusters {
+		rows = append(rows, []string{c.Name, c.Region, p.clusterState(c), cell(c.Version), p.lockState(c)})
+	}
+	return rows
+}
+
+// cell returns text of others for a table, with a placeholder if there is none.
+func cell(text string) string { return cmp.Or(told(text), "-") }
+
+func (p statusPage) clusterState(c ClusterStatus) string {
+	switch {
+	case !c.Reachable:
+		return p.style.paint(red, "Unreachable")
+	case c.NamespaceGoes:
+		return p.style.paint(red, "NamespaceTerminating")
+	case c.Evacuation != nil && c.Evacuation.Doubt == "":
+		return p.style.paint(yellow, "Evacuated")
+	case c.Leaves:
+		return p.style.paint(yellow, "PendingRemoval")
+	}
+	return "Reachable"
+}
+
+func (p statusPage) lockState(c ClusterStatus) string {
+	switch l := c.Lease; {
+	case !c.Reachable:
+		return "-"
+	case l == nil, !l.Held:
+		return "free"
+	case l.Expired:
+		return p.style.paint(yellow, "expired")
+	}
+	return "held"
+}
+
+func (p statusPage) statefulSets() [][]string {
+	rows := [][]string{{"STATEFULSET", "DESIRED", "CURRENT", "READY", "PARTITION"}}
+	for _, c := range p.Clusters {
+		for _, pool := range c.Pools {
+			ready := slices.DeleteFunc(slices.Clone(pool.Members), func(m ReplicaStatus) bool { return !m.Ready })
+			rows = append(rows, []string{
+				c.Name + "/" + pool.Name, fmt.Sprint(pool.Want), fmt.Sprint(pool.Replicas), fmt.Sprint(len(ready)), partitionText(pool),
+			})
+		}
+	}
+	return rows
+}
+
+func partitionText(p PoolStatus) string {
+	switch {
+	case p.BeingDeleted:
+		return "- (being deleted)"
+	case p.Hold == "gone":
+		return "- (missing)"
+	case p.Hold == "not installed":
+		return "- (not installed)"
+	}
+	return fmt.Sprintf("%d (%s)", p.Partition, cmp.Or(map[string]string{"held": "pinned", "not held": "not pinned"}[p.Hold], p.Hold))
+}
+
+func (p statusPage) replicas() [][]string {
+	rows := [][]string{{"REPLICA", "STATUS", "VERSION", "DNS", "ZONE", "NODE"}}
+	p.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		rows = append(rows, []string{
+			regions.InLine(m.ID.String()), p.style.paint(p.replicaState(m)), cell(imageTag(m.Image)), p.dnsState(m), cell(m.Zone),
+			cell(m.Node),
+		})
+	})
+	return rows
+}
+
+// replicaState returns a word like the one that kubectl shows for the pod, and its colour.
+func (p statusPage) replicaState(m ReplicaStatus) (code, word string) {
+	pod := p.pod(m.ID)
+	switch {
+	case m.Move == regions.MoveJoins:
+		return yellow, "Joining"
+	case m.Move == regions.MoveLeaves:
+		return yellow, "Decommissioning"
+	case m.Ready:
+		return green, "Ready"
+	case p.isStarting(m) && pod != nil && pod.Running():
+		return yellow, "Starting"
+	case p.isStarting(m):
+		return yellow, "Pending"
+	case pod == nil:
+		return red, "Missing"
+	case pod.Terminating:
+		return red, "Terminating"
+	case pod.Waiting != "":
+		return red, regions.InLine(pod.Waiting)
+	case pod.Running():
+		return red, "NotReady"
+	}
+	return red, cell(pod.Phase)
+}
+
+// isStarting reports whether a replica is only not ready yet because the first installation is in progress.
+func (p statusPage) isStarting(m ReplicaStatus) bool {
+	pod := p.pod(m.ID)
+	return p.work == condition.Installing && !m.Ready &&
+		(pod == nil || !pod.KeepsEnding() && slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, pod.Waiting))
+}
+
+// awaitsDNS reports whether a replica is not expected to have a correct DNS record at the moment.
+func (p statusPage) awaitsDNS(m ReplicaStatus) bool {
+	return m.passing() || p.work == condition.Installing
+}
+
+func (p statusPage) dnsState(m ReplicaStatus) string {
+	switch {
+	case m.NameOK == nameRight:
+		return "ok"
+	case m.NameOK == nameUnknown && m.NameError == "":
+		return p.style.paint(faint, "unchecked")
+	case p.awaitsDNS(m):
+		return p.style.paint(faint, "pending")
+	case m.NameError != "":
+		return p.style.paint(red, "error")
+	}
+	return p.style.paint(red, "mismatch")
+}
+
+// brief shortens a problem to its reason.
 func brief(trouble string) string {
 	reason, _, _ := strings.Cut(trouble, ": ")
 	return reason
-}
-
-func lockLine(l *LeaseStatus) string {
-	switch {
-	case l == nil, !l.Held:
-		return "not locked"
-	case l.Expired:
-		return "locked by a run that no longer renews its lock and is probably dead: " + regions.InLine(l.Holder)
-	default:
-		return "locked by " + regions.InLine(l.Holder)
-	}
-}
-
-func readiness(style Style, m ReplicaStatus) string {
-	if m.passing() {
-		return style.paint(yellow, word(m.Move))
-	}
-	if m.Ready {
-		return style.paint(green, "ready")
-	}
-	return style.paint(red, regions.InLine(brief(m.Trouble)))
-}
-
-func nameText(style Style, m ReplicaStatus) string {
-	switch m.NameOK {
-	case nameRight:
-		return m.Name
-	case nameWrong:
-		return style.paint(red, m.Name+" answers ["+strings.Join(m.Answer, " ")+"]")
-	}
-	if m.NameError != "" {
-		return style.paint(red, m.Name+" ("+m.NameError+")")
-	}
-	return style.paint(faint, m.Name+" (not asked)")
 }
 
 func imageTag(image string) string {
@@ -169,45 +243,4 @@ func imageTag(image string) string {
 		return image[i+1:]
 	}
 	return image
-}
-
-// line says how long the former version can still be put back.
-func (u UpgradeStatus) line() string {
-	if u.Until.IsZero() {
-		return "Upgrade: version " + regions.InLine(u.From) + " can still be put back; `quorate apply` goes on, and ends that"
-	}
-	return "Upgrade: version " + regions.InLine(u.From) + " can still be put back, until the first apply after " +
-		u.Until.Format(time.RFC3339) + ", or `quorate finalize`"
-}
-
-// exposureLine says what may fail now. Replicas of clusters that do not answer count as down, although they may be up.
-func (s *Status) exposureLine(style Style) string {
-	promised := "; promised at rest: " + survive(s.Promise)
-	if s.Promise == regions.FailureNone {
-		promised = "; nothing is promised at rest"
-	}
-	var silent []string
-	for _, c := range s.Clusters {
-		if !c.Reachable {
-			silent = append(silent, c.Name)
-		}
-	}
-	if len(silent) > 0 && len(silent) == len(s.Clusters) {
-		return "Now: unknown, since no cluster answers" + promised
-	}
-	basis := "Now, by the replicas' readiness"
-	if len(silent) > 0 {
-		basis += ", with those of " + strings.Join(silent, ", ") + " counted as down"
-	}
-	text := s.Exposure.String()
-	switch {
-	case !s.Exposure.Available():
-		text = style.paint(red, text)
-	case s.Promise != regions.FailureNone && !s.Exposure.Survives[s.Promise]:
-		text = style.paint(yellow, text)
-	}
-	if rule := weakestRule(s.Replication); rule != "" {
-		text += " (counted with " + rule + ")"
-	}
-	return basis + ": " + text + promised
 }

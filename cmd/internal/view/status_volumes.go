@@ -3,8 +3,8 @@ package view
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
 	"quorate.dev/quorate/planner"
@@ -73,30 +73,32 @@ func (f shelf) compare(state regions.ClusterState, p *PoolStatus, desired map[st
 // grow says what helps a volume that is too small. remade: its StatefulSet has the templates of the topology.
 func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade, needsRemount bool) {
 	resize := v.Claim.Resize
-	out.Command, out.next = "quorate apply", "`quorate apply` goes on"
+	out.Command, out.next = "quorate apply", "run `quorate apply` to resume"
 	switch {
 	case needsRemount:
-		out.Command, out.stuck = "quorate apply --restart-to-grow", true
-		out.next = "`" + out.Command + "` goes on, and restarts one replica at a time"
+		out.Command, out.stuck = "quorate apply --restart-to-expand", true
+		out.next = "run `" + out.Command + "` to finish the expansion by restarting one replica at a time"
 	case !v.Asked() && remade:
-		out.next = "`quorate apply` enlarges what can grow, and `quorate replace --all` moves the other replicas to new disks"
+		out.next = "run `quorate apply` to expand the PVCs that support expansion, and `quorate replace --all` to move the other " +
+			"replicas to new volumes"
 	case !v.Asked():
-		out.next = "`quorate apply` enlarges the volumes"
+		out.next = "run `quorate apply` to expand the PVCs"
 	case resize.Stage == regions.ResizeInfeasible:
-		out.next, out.stuck = "lower "+sizeField(f.s.topology, out.ID.Cluster)+" to what can be had, then "+out.next, true
+		out.next, out.stuck = "reduce "+sizeField(f.s.topology, out.ID.Cluster)+" to a size that the storage driver supports, then "+
+			out.next, true
 	case resize.Stage == regions.ResizeFailed:
-		out.next, out.stuck = "mend the cause, then "+out.next, true
+		out.next, out.stuck = "fix the cause, then "+out.next, true
 	}
 }
 
 // move says what helps a volume that is too large, or of another class.
 func (f shelf) move(out *VolumeStatus, remade bool) {
-	out.Command, out.next = "quorate replace --all", "`quorate replace --all` moves one replica after the other to a new disk"
+	out.Command, out.next = "quorate replace --all", "run `quorate replace --all` to move the replicas to new volumes, one at a time"
 	if !remade {
-		out.Command, out.next = "quorate apply --new-disks", "`quorate apply --new-disks`, then "+out.next
+		out.Command, out.next = "quorate apply --new-volumes-only", "run `quorate apply --new-volumes-only`, then "+out.next
 	}
 	if out.Fit == regions.TooLarge {
-		out.next = fmt.Sprintf("to keep that size, set %s to %s; otherwise %s", sizeField(f.s.topology, out.ID.Cluster),
+		out.next = fmt.Sprintf("to keep the current size, set %s to %s; otherwise %s", sizeField(f.s.topology, out.ID.Cluster),
 			regions.InLine(out.Asks), out.next)
 	}
 }
@@ -104,14 +106,14 @@ func (f shelf) move(out *VolumeStatus, remade bool) {
 // text says how the volume differs, after its name.
 func (v VolumeStatus) text() string {
 	if v.Fit == regions.OtherClass {
-		return "is of class " + regions.InLine(v.Class) + ", not " + regions.InLine(v.WantedClass)
+		return "has StorageClass " + regions.InLine(v.Class) + " instead of " + regions.InLine(v.WantedClass)
 	}
-	text := "has " + regions.InLine(v.Size) + ", not " + regions.InLine(v.Wanted) + map[regions.ResizeStage]string{
-		regions.ResizeOnNode: ", and its file system has yet to grow", regions.ResizeInUse: ", and cannot grow while it is in use",
-		regions.ResizeFailed: ", and failed to grow", regions.ResizeInfeasible: ", and cannot grow to " + regions.InLine(v.Asks),
+	text := "is " + regions.InLine(v.Size) + " instead of " + regions.InLine(v.Wanted) + map[regions.ResizeStage]string{
+		regions.ResizeOnNode: " and its file system resize is pending", regions.ResizeInUse: " and cannot be expanded while in use",
+		regions.ResizeFailed: " and its expansion failed", regions.ResizeInfeasible: " and cannot be expanded to " + regions.InLine(v.Asks),
 	}[v.Stage]
 	if v.Answer != "" {
-		text += " (its driver: " + regions.InLine(v.Answer) + ")"
+		text += " (storage driver: " + regions.InLine(v.Answer) + ")"
 	}
 	return text
 }
@@ -125,9 +127,9 @@ func (v VolumeStatus) rank() int {
 func (f shelf) facts() *condition.Volumes {
 	if all := f.s.Volumes; len(all) > 0 {
 		v := slices.MinFunc(all, func(a, b VolumeStatus) int { return cmp.Compare(a.rank(), b.rank()) })
-		what := "the volume " + v.ID.Cluster + "/" + regions.InLine(v.Claim) + " " + v.text()
+		what := v.line()
 		if len(all) > 1 {
-			what += fmt.Sprintf(", and %s not as the topology says", count(len(all)-1, "more is", "more are"))
+			what += fmt.Sprintf(" (%s from the topology)", count(len(all)-1, "more PVC differs", "more PVCs differ"))
 		}
 		return &condition.Volumes{Advice: condition.Advice{What: what, Next: v.next}, Waits: v.Fit != regions.TooSmall}
 	}
@@ -135,8 +137,8 @@ func (f shelf) facts() *condition.Volumes {
 		for _, p := range c.Pools {
 			if p.OtherVolumes {
 				return &condition.Volumes{Waits: true, Advice: condition.Advice{
-					What: "the StatefulSet " + c.Name + "/" + p.Name + " " + makesOthers,
-					Next: "`quorate apply` makes it anew around its pods",
+					What: outdatedTemplates(c.Name, p),
+					Next: "run `quorate apply` to recreate the StatefulSet (pods keep running)",
 				}}
 			}
 		}
@@ -144,25 +146,34 @@ func (f shelf) facts() *condition.Volumes {
 	return nil
 }
 
-const makesOthers = "would give new replicas other volumes than the topology says"
-
-// summary writes what helps, unless the first sentence has it, or a run is at work.
-func (f shelf) summary(w io.Writer, style Style) {
-	if v := f.facts(); v != nil && f.s.work == "" {
-		f.s.advise(w, style, v.Advice)
-	}
+func (v VolumeStatus) line() string {
+	return "PVC " + v.ID.Cluster + "/" + regions.InLine(v.Claim) + " " + v.text()
 }
 
-// poolText writes what differs in one pool.
-func (f shelf) poolText(w io.Writer, style Style, cluster string, p PoolStatus) {
+func outdatedTemplates(cluster string, p PoolStatus) string {
+	return "the volumeClaimTemplates of StatefulSet " + cluster + "/" + p.Name + " differ from the topology"
+}
+
+// advice returns the next step, unless the summary has it or a run is in progress.
+func (f shelf) advice(style Style) string {
+	if v := f.facts(); v != nil && f.s.work == "" && !strings.Contains(f.s.Sentence, v.What) {
+		return style.paint(yellow, "volumes differ from the topology; "+v.Next)
+	}
+	return ""
+}
+
+// poolDetails returns what differs in one pool.
+func (f shelf) poolDetails(style Style, cluster string, p PoolStatus) []string {
+	var out []string
 	for _, v := range f.s.Volumes {
 		if v.ID.Cluster == cluster && v.ID.Pool == p.Name {
-			style.text(w, "    "+style.paint(yellow, regions.InLine(v.Claim)+" "+v.text()), 6)
+			out = append(out, style.paint(yellow, v.line()))
 		}
 	}
 	if p.OtherVolumes {
-		style.text(w, "    "+style.paint(yellow, "it "+makesOthers), 6)
+		out = append(out, style.paint(yellow, outdatedTemplates(cluster, p)))
 	}
+	return out
 }
 
 // fitting counts the replicas whose volumes are all as the topology says.

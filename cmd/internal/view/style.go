@@ -5,6 +5,7 @@ package view
 import (
 	"fmt"
 	"io"
+	"time"
 )
 
 // Style says what the terminal can show.
@@ -36,6 +37,9 @@ func (s Style) paint(code, text string) string {
 func (s Style) heading(w io.Writer, text string) {
 	fmt.Fprintf(w, "\n%s\n", s.paint(bold, unbroken(text)))
 }
+
+// tableTime formats a time for a column whose header says "(UTC)".
+func tableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") }
 
 func count(n int, one, many string) string {
 	if n == 1 {

@@ -19,6 +19,20 @@ const columnGap = "  "
 // are below it, each on a line of its own.
 func (s Style) table(w io.Writer, rows [][]string) { s.writeTable(w, "  ", rows) }
 
+// headedTable writes a table whose first row is its header. A cell that does not fit beside the others is labelled with its header.
+func (s Style) headedTable(w io.Writer, indent string, rows [][]string) {
+	header := rows[0]
+	for i := s.beside(len(indent), columnWidths(rows)); i < len(header); i++ {
+		for _, row := range rows[1:] {
+			if row[i] != "" {
+				row[i] = s.paint(faint, strings.ToLower(header[i])+":") + " " + row[i]
+			}
+		}
+		header[i] = ""
+	}
+	s.writeTable(w, indent, rows)
+}
+
 // plainTable writes aligned columns without wrapping or indentation, for zone files and the like.
 func plainTable(w io.Writer, rows [][]string) { Style{}.writeTable(w, "", rows) }
 

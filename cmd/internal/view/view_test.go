@@ -33,14 +33,14 @@ func samplePlan() *planner.Plan {
 			{Name: "use1", Region: "us-east1", Reachable: true, Version: "v1.37.2"},
 			{Name: "usw1", Region: "us-west1", Reachable: true, Version: "v1.37.2"},
 		},
-		Preamble: []string{"take Lease bank/quorate-bank in use1, usw1"},
+		Preamble: []string{"Acquire Lease bank/quorate-bank in use1, usw1"},
 		Objects: []planner.ObjectChange{
 			{Cluster: "use1", Object: set, Action: planner.ActionUpdate, Fields: []planner.FieldChange{image}},
 			{Cluster: "usw1", Object: set, Action: planner.ActionUpdate, Fields: []planner.FieldChange{image}},
 		},
 		Steps: []planner.Step{
 			{
-				ID: "use1/partition/bank-2", Kind: planner.KindPartition, Summary: "update use1/bank-2", Why: "image v1 → v2",
+				ID: "use1/partition/bank-2", Kind: planner.KindPartition, Summary: "Update use1/bank-2", Why: "image v1 → v2",
 				Disrupts: []regions.ReplicaID{id}, Exposure: &exposure,
 			},
 			{ID: "use1/partition/bank-2/gate", Kind: planner.KindProbe, Summary: "healthy", Exposure: &between},
@@ -48,7 +48,7 @@ func samplePlan() *planner.Plan {
 				ID: "use1/partition/bank-2/soak", Kind: planner.KindSoak, Summary: "stay", Exposure: &between,
 				Payload: planner.Payload{Duration: "30s"},
 			},
-			{ID: "use1/rest/bank", Kind: planner.KindPartition, Summary: "hold use1/bank at partition 3"},
+			{ID: "use1/rest/bank", Kind: planner.KindPartition, Summary: "Pin the partition of use1/bank at 3"},
 		},
 		Summary: planner.Summary{Update: 2, Disruptive: 1},
 	}
@@ -65,7 +65,7 @@ func TestPlan(t *testing.T) {
 // A plan that cannot or must not run says so at the end, and gives the reasons before.
 func TestPlanThatMayNotRun(t *testing.T) {
 	p := samplePlan()
-	refusal := planner.Refusal{Code: "breaks-promise", Cluster: "use1", Message: "the quorum would be lost", Hint: "bring a region back"}
+	refusal := planner.Refusal{Code: "breaks-promise", Cluster: "use1", Message: "the quorum would be lost", Hint: "restore a region"}
 	p.Refusals = []planner.Refusal{refusal, refusal, refusal, {Code: "scale-in", Cluster: "use1", Message: "fewer"}}
 	var out bytes.Buffer
 	Plan(&out, Style{}, p)
@@ -100,16 +100,16 @@ func TestProgress(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	events := []rollout.Event{
 		{Time: at, Type: rollout.EventRunStart, Total: 12},
-		{Time: at.Add(time.Second), Type: rollout.EventStepStart, Number: 3, Total: 12, Message: "update use1/bank-2"},
+		{Time: at.Add(time.Second), Type: rollout.EventStepStart, Number: 3, Total: 12, Message: "Update use1/bank-2"},
 		{
 			Time: at.Add(3 * time.Second), Type: rollout.EventStepWait, Number: 3, Total: 12,
 			Message: "waiting for use1/bank-2: pod is Pending",
 		},
 		{
-			Time: at.Add(65 * time.Second), Type: rollout.EventStepDone, Number: 3, Total: 12, Message: "update use1/bank-2",
+			Time: at.Add(65 * time.Second), Type: rollout.EventStepDone, Number: 3, Total: 12, Message: "Update use1/bank-2",
 			Elapsed: 64 * time.Second,
 		},
-		{Time: at.Add(66 * time.Second), Type: rollout.EventStepFail, Number: 4, Total: 12, Message: "update use1/bank-1: a long story"},
+		{Time: at.Add(66 * time.Second), Type: rollout.EventStepFail, Number: 4, Total: 12, Message: "Update use1/bank-1: a long story"},
 	}
 	var out, narration bytes.Buffer
 	now := func() time.Time { return at.Add(66 * time.Second) }

@@ -128,23 +128,23 @@ func (v Volumes) list(w io.Writer, s Style) {
 	switch {
 	case len(v.Volumes) > 0:
 	case len(v.Silent) > 0:
-		s.text(w, "The clusters that answer keep no former disk of "+v.Deployment+".", 0)
+		s.text(w, "No retained volumes of "+v.Deployment+" found in the reachable clusters.", 0)
 		return
 	default:
-		s.text(w, "No former disk of "+v.Deployment+" is kept.", 0)
+		s.text(w, "No retained volumes of "+v.Deployment+" found.", 0)
 		return
 	}
-	rows := [][]string{{"NAME", "WAS OF", "SINCE", "SIZE", "STATE"}}
+	rows := [][]string{{"NAME", "REPLICA", "RETAINED (UTC)", "SIZE", "STATE"}}
 	for _, disk := range v.Volumes {
 		since := "-"
 		if !disk.Since.IsZero() {
-			since = disk.Since.Format(time.RFC3339)
+			since = tableTime(disk.Since)
 		}
 		rows = append(rows, []string{
-			disk.name(), regions.InLine(disk.Replica.String()), since, regions.InLine(cmp.Or(disk.Size, "-")), disk.State,
+			disk.name(), regions.InLine(disk.Replica.String()), since, regions.InLine(cmp.Or(disk.Size, "-")), disk.stateText(),
 		})
 	}
-	s.writeTable(w, "", rows)
+	s.headedTable(w, "", rows)
 	for _, disk := range v.Volumes {
 		if text := disk.explanation(); text != "" {
 			fmt.Fprintln(w)
@@ -155,7 +155,7 @@ func (v Volumes) list(w io.Writer, s Style) {
 		}
 	}
 	fmt.Fprintln(w)
-	s.text(w, "To delete one for good: quorate volumes delete NAME", 0)
+	s.text(w, "To permanently delete a volume and its data, run: quorate volumes delete NAME", 0)
 }
 
 func (v Volume) explanation() string {
@@ -166,7 +166,7 @@ func (v Volume) explanation() string {
 	case v.ClusterRemoved && v.DeleteCommand != "":
 		return "is in a removed cluster. To delete " + volume + " and its data:"
 	case v.State == volumeLeft:
-		return "still has the name of a replica's claim: scaling its StatefulSet up by hand would start " + replica + " with it."
+		return "still has its original PVC name: scaling up the StatefulSet manually would start " + replica + " with the old data."
 	case v.State == volumeInUse:
 		return "is still in use by " + replica + ", and " + volume + " has the reclaim policy Retain. Check `quorate status` for an " +
 			"unfinished operation."
@@ -176,6 +176,10 @@ func (v Volume) explanation() string {
 		return "has no PVC: the data is in " + volume + "."
 	}
 	return ""
+}
+
+func (v Volume) stateText() string {
+	return cmp.Or(map[string]string{volumeKept: "retained", volumeLeft: "retained (not renamed)"}[v.State], v.State)
 }
 
 func (v Volume) name() string { return v.Cluster + "/" + regions.InLine(v.Claim) }

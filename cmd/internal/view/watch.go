@@ -113,14 +113,14 @@ func (m pageModel) View() tea.View { return drawn(m.page()) }
 
 func (m pageModel) page() string {
 	if m.status == nil {
-		return "looking at the clusters"
+		return "Reading cluster state..."
 	}
 	var text strings.Builder
 	m.status.Text(&text, m.style)
-	fmt.Fprintf(&text, "%s\n", m.style.paint(faint, "at "+m.status.Time.Format(time.TimeOnly)+" UTC; press Ctrl-C to end"))
+	fmt.Fprintf(&text, "\n%s\n", m.style.paint(faint, "Updated at "+m.status.Time.Format(time.TimeOnly)+" UTC. Press Ctrl-C to exit."))
 	lines := strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")
 	if most := max(m.height-1, 2); len(lines) > most && !m.gone {
-		more := m.style.paint(faint, fmt.Sprintf("and %d more lines; make the terminal higher to see them", len(lines)-most+1))
+		more := m.style.paint(faint, fmt.Sprintf("%d more lines; enlarge the terminal to see them", len(lines)-most+1))
 		lines = append(lines[:most-1], more)
 	}
 	return strings.Join(lines, "\n")

@@ -86,13 +86,13 @@ func ZonesLine(w io.Writer, d ZonesDocument) error {
 
 // Zones prints the zones for people: what would change, what is in the way, and what cannot be seen.
 func Zones(w io.Writer, s Style, d ZonesDocument) {
-	fmt.Fprintf(w, "%s\n", s.paint(bold, "Names of "+d.Deployment))
+	fmt.Fprintf(w, "%s\n", s.paint(bold, "DNS plan for "+d.Deployment))
 	for _, z := range d.Zones {
 		zone(w, s, z)
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(d.Unread)) {
 		fmt.Fprintln(w)
-		s.note(w, fmt.Sprintf("%s does not answer; its records stay as they are: %s", cluster, d.Unread[cluster]))
+		s.note(w, fmt.Sprintf("cluster %s is unreachable, so its DNS records are left unchanged: %s", cluster, d.Unread[cluster]))
 	}
 	fmt.Fprintln(w)
 	s.text(w, d.lastLine(), 0)
@@ -109,24 +109,22 @@ func (d ZonesDocument) lastLine() string {
 	failed := func(z ZoneChanges) bool { return z.Error != "" }
 	switch {
 	case len(d.Zones) > 0 && !slices.ContainsFunc(d.Zones, func(z ZoneChanges) bool { return !failed(z) }):
-		return "Nothing can be changed; the reasons are above."
+		return "No DNS zone can be updated; see the errors above."
 	case slices.ContainsFunc(d.Zones, failed):
-		return fmt.Sprintf("Some zones cannot be changed; the reasons are above. In the others: %s.", total)
+		return fmt.Sprintf("Some DNS zones cannot be updated; see the errors above. Record sets in the other zones: %s.", total)
 	case total != (zonesSummary{}) && blocked > 0:
 		return fmt.Sprintf("Record sets: %s. %s.", total, names)
 	case total != (zonesSummary{}):
 		return fmt.Sprintf("Record sets: %s.", total)
 	case ownership > 0:
-		return fmt.Sprintf("Record sets: none; ownership records: %d to write.", ownership)
-	case blocked == 1:
-		return "Nothing can be changed: " + names + "; the reason is above."
-	case blocked > 1:
-		return "Nothing can be changed: " + names + "; the reasons are above."
+		return fmt.Sprintf("Record sets: no changes. Ownership records: %d to write.", ownership)
+	case blocked > 0:
+		return "No changes can be made: " + names + "; see the errors above."
 	}
 	if len(d.Unread) > 0 {
-		return "Nothing to do: the zones match the clusters that answer."
+		return "No changes. The DNS zones match the reachable clusters."
 	}
-	return "Nothing to do: the zones match the clusters."
+	return "No changes. The DNS zones match the clusters."
 }
 
 // String says how many record sets change.
@@ -135,7 +133,7 @@ func (s zonesSummary) String() string {
 }
 
 func zone(w io.Writer, s Style, z ZoneChanges) {
-	s.heading(w, fmt.Sprintf("Zone %s at %s", strings.TrimSuffix(z.Zone, "."), z.Server))
+	s.heading(w, fmt.Sprintf("DNS zone %s on %s", strings.TrimSuffix(z.Zone, "."), z.Server))
 	if z.Error != "" {
 		s.text(w, "  "+s.paint(red, strings.ReplaceAll(z.Error, "\n", " ")), 4)
 		return
@@ -149,15 +147,15 @@ func zone(w io.Writer, s Style, z ZoneChanges) {
 		s.text(w, fmt.Sprintf("  %s %s cannot be published: %s", s.paint(red, "!"), strings.TrimSuffix(o.Name, "."), o.Why), 6)
 	}
 	for _, e := range z.Edited {
-		has := "it has "
+		has := "current value: "
 		if e.Stays {
-			has = "it stays as it is, since its cluster was not read, and has "
+			has = "it is left unchanged because its cluster could not be read; current value: "
 		}
-		s.text(w, fmt.Sprintf("  %s %s was changed by someone else after quorate wrote it; %s%s", s.paint(yellow, "!"),
+		s.text(w, fmt.Sprintf("  %s %s was modified outside quorate; %s%s", s.paint(yellow, "!"),
 			strings.TrimSuffix(e.Name, "."), has, found(e.Found)), 6)
 	}
 	if n := len(z.Kept); n > 0 {
-		s.text(w, "  "+s.paint(faint, fmt.Sprintf("kept as they are, though no pod is known for them now: %s", some(z.Kept))), 4)
+		s.text(w, "  "+s.paint(faint, fmt.Sprintf("left unchanged, although they currently have no known pod: %s", some(z.Kept))), 4)
 	}
 	if z.Ownership > 0 {
 		s.text(w, "  "+s.paint(faint, "only the ownership record changes for "+count(z.Ownership, "name", "names")), 4)
@@ -166,7 +164,7 @@ func zone(w io.Writer, s Style, z ZoneChanges) {
 		s.text(w, "  "+s.paint(yellow, "note:")+" "+z.Blind, 8)
 	}
 	if len(rows)+len(z.Obstacles)+len(z.Edited)+z.Ownership == 0 {
-		fmt.Fprintln(w, "  "+s.paint(faint, "nothing to do"))
+		fmt.Fprintln(w, "  "+s.paint(faint, "no changes"))
 	}
 }
 
@@ -181,7 +179,7 @@ func becomes(s Style, c dns.Change) string {
 	case after == "":
 		return s.paint(faint, before)
 	case before == after:
-		return fmt.Sprintf("%s %s", after, s.paint(faint, fmt.Sprintf("(lifetime %d s)", c.TTL)))
+		return fmt.Sprintf("%s %s", after, s.paint(faint, fmt.Sprintf("(TTL %ds)", c.TTL)))
 	}
 	return s.paint(faint, before) + s.sign(" → ", " -> ") + after
 }
@@ -190,13 +188,13 @@ func becomes(s Style, c dns.Change) string {
 func renewed(c dns.Change) string {
 	var parts []string
 	if n := len(without(c.After, c.Before)); n > 0 {
-		parts = append(parts, fmt.Sprintf("%d new", n))
+		parts = append(parts, fmt.Sprintf("%d added", n))
 	}
 	if n := len(without(c.Before, c.After)); n > 0 {
-		parts = append(parts, fmt.Sprintf("%d gone", n))
+		parts = append(parts, fmt.Sprintf("%d removed", n))
 	}
 	if len(parts) == 0 {
-		parts = append(parts, fmt.Sprintf("lifetime %d s", c.TTL))
+		parts = append(parts, fmt.Sprintf("TTL %ds", c.TTL))
 	}
 	return count(len(c.After), "record", "records") + " (" + strings.Join(parts, ", ") + ")"
 }
@@ -222,7 +220,7 @@ func found(sets []dns.RecordSet) string {
 		out = append(out, string(set.Type)+" "+values(set.Type, set.Values))
 	}
 	if len(out) == 0 {
-		return "nothing"
+		return "no records"
 	}
 	return strings.Join(out, ", ")
 }
@@ -289,5 +287,5 @@ func NameResults(w io.Writer, s Style, results []NameResult) {
 		s.text(w, fmt.Sprintf("  %s %s: %s", s.paint(red, "!"), name, r.Error), 6)
 	}
 	fmt.Fprintln(w)
-	s.text(w, fmt.Sprintf("Names: %d changed, %d not.", changed, len(results)-changed), 0)
+	s.text(w, fmt.Sprintf("DNS names: %d updated, %d failed.", changed, len(results)-changed), 0)
 }

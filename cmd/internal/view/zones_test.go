@@ -57,12 +57,12 @@ func TestZonesCountServices(t *testing.T) {
 		return out
 	}
 	for want, c := range map[string]dns.Change{
-		"3 records":                  {Action: dns.Create, After: record("a b c")},
-		"4 records":                  {Action: dns.Delete, Before: record("a b c d")},
-		"4 records (1 new)":          {Action: dns.Update, Before: record("a b c"), After: record("a b c d")},
-		"2 records (1 new, 2 gone)":  {Action: dns.Update, Before: record("a b c"), After: record("a d")},
-		"3 records (lifetime 30 s)":  {Action: dns.Update, Before: record("a b c"), After: record("a b c"), TTL: 30},
-		"0 100 26257 a.example.com.": {Action: dns.Create, After: record("a")},
+		"3 records":                      {Action: dns.Create, After: record("a b c")},
+		"4 records":                      {Action: dns.Delete, Before: record("a b c d")},
+		"4 records (1 added)":            {Action: dns.Update, Before: record("a b c"), After: record("a b c d")},
+		"2 records (1 added, 2 removed)": {Action: dns.Update, Before: record("a b c"), After: record("a d")},
+		"3 records (TTL 30s)":            {Action: dns.Update, Before: record("a b c"), After: record("a b c"), TTL: 30},
+		"0 100 26257 a.example.com.":     {Action: dns.Create, After: record("a")},
 	} {
 		c.Type = dns.TypeSRV
 		if got := becomes(Style{}, c); got != want {

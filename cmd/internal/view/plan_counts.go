@@ -1,0 +1,95 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// planCounts is the summary of a plan that can run: what happens to objects, and what happens to replicas.
+func planCounts(p *planner.Plan) string {
+	t := tallyOf(p, nil)
+	recreated, adopted := 0, 0
+	for _, c := range p.Objects {
+		if isRecreated(p, c) {
+			recreated++
+		}
+		if c.Action == planner.ActionTakeOver {
+			adopted++
+		}
+	}
+	text := "Plan: " + clauses(
+		fmt.Sprintf("%d to create, %d to update, %d to delete", p.Summary.Create, p.Summary.Update-recreated, p.Summary.Delete),
+		counted(adopted, "object", "to adopt"), counted(t.recreated, "StatefulSet", "to recreate"),
+		counted(t.expanded, "PVC", "to expand"),
+	) + "."
+	if p.Discards {
+		return text
+	}
+	_, replicas, _ := strings.Cut(p.Brief(), ". ") // its first sentence counts objects, but not PVCs or recreated StatefulSets
+	return text + " " + replicas
+}
+
+// tally counts what the steps of a plan do.
+type tally struct {
+	started, updated, restarted, replaced, removed, stopped, disrupted int // replicas
+	expanded, recreated, credentials                                   int // PVCs, StatefulSets, tokens
+}
+
+// tallyOf counts all steps except the skipped ones.
+func tallyOf(p *planner.Plan, skipped map[string]bool) tally {
+	var t tally
+	replaced := map[regions.ReplicaID]bool{}
+	for _, step := range p.Steps {
+		if skipped[step.ID] {
+			continue
+		}
+		t.credentials += len(step.Payload.Peers)
+		if step.Traits().News == regions.ChangeReplaced && len(step.Payload.Targets) > 0 {
+			replaced[step.Payload.Targets[0]] = true // a replacement takes several steps
+		} else {
+			t.add(step)
+		}
+	}
+	t.replaced = len(replaced)
+	return t
+}
+
+func (t *tally) add(step planner.Step) {
+	switch traits, n := step.Traits(), len(step.Payload.Targets); {
+	case step.Kind == planner.KindGrow:
+		t.expanded++
+	case step.Kind == planner.KindRemake:
+		t.recreated++
+	case step.Kind == planner.KindFault:
+		t.disrupted += n
+	case traits.Replicas == planner.Adds && n == 0 && step.Payload.Replicas != nil: // a StatefulSet starts all its replicas at once
+		t.started += *step.Payload.Replicas
+	case traits.Replicas == planner.Adds:
+		t.started += n
+	case traits.Replicas == planner.Restarts && traits.Renews:
+		t.updated += n
+	case traits.Replicas == planner.Restarts:
+		t.restarted += n
+	case traits.Replicas == planner.Ends && traits.Removes:
+		t.removed += n
+	case traits.Replicas == planner.Ends:
+		t.stopped += n
+	}
+}
+
+// counted returns a clause such as "3 PVCs expanded"; empty if n is 0.
+func counted(n int, noun, predicate string) string {
+	if n == 0 {
+		return ""
+	}
+	return count(n, noun, noun+"s") + " " + predicate
+}
+
+// clauses joins the parts that are not empty.
+func clauses(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
+}
