@@ -61,7 +61,7 @@ func Parse(block string) (Plan, error) {
 			return plan, nil
 		}
 	}
-	return Plan{}, fmt.Errorf("%q is none of the eight /18 networks of %s", block, Range())
+	return Plan{}, fmt.Errorf("%q is not one of the eight /18 subnets of %s", block, Range())
 }
 
 // Block is the /18 that the plan is about.

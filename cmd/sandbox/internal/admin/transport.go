@@ -38,7 +38,7 @@ func NewHandler(player Player, token string) http.Handler {
 		decoder := json.NewDecoder(r.Body)
 		decoder.DisallowUnknownFields()
 		if err := decoder.Decode(&change); err != nil {
-			http.Error(w, "read the change: "+err.Error(), http.StatusBadRequest)
+			http.Error(w, "decode the settings: "+err.Error(), http.StatusBadRequest)
 			return
 		}
 		settings, err := player.Change(change)
@@ -51,7 +51,7 @@ func NewHandler(player Player, token string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		shown := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 		if subtle.ConstantTimeCompare([]byte(shown), []byte(token)) != 1 {
-			http.Error(w, "the sandbox's token is missing or wrong", http.StatusUnauthorized)
+			http.Error(w, "the sandbox admin token is missing or invalid", http.StatusUnauthorized)
 			return
 		}
 		mux.ServeHTTP(w, r)
@@ -80,7 +80,7 @@ type Refused struct {
 }
 
 // Error says why.
-func (e Refused) Error() string { return "the player refused: " + e.Why }
+func (e Refused) Error() string { return "the simulator rejected the request: " + e.Why }
 
 // State asks what is played.
 func (c Client) State(ctx context.Context) (State, error) {
@@ -92,7 +92,7 @@ func (c Client) State(ctx context.Context) (State, error) {
 func (c Client) Change(ctx context.Context, change Change) (Settings, error) {
 	body, err := json.Marshal(change)
 	if err != nil {
-		return Settings{}, fmt.Errorf("encode the change: %w", err)
+		return Settings{}, fmt.Errorf("encode the settings: %w", err)
 	}
 	var settings Settings
 	return settings, c.call(ctx, http.MethodPatch, pathSettings, body, &settings)
@@ -104,23 +104,23 @@ func (c Client) call(ctx context.Context, method, path string, body []byte, into
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+Address(c.Port)+path, bytes.NewReader(body))
 	if err != nil {
-		return fmt.Errorf("ask the player: %w", err)
+		return fmt.Errorf("create a request to the simulator: %w", err)
 	}
 	request.Header.Set("Authorization", "Bearer "+c.Token)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return fmt.Errorf("ask the player: %w; `sandbox up` starts it again", err)
+		return fmt.Errorf("connect to the simulator: %w; run `sandbox up` to restart it", err)
 	}
 	defer func() { err = errors.Join(err, response.Body.Close()) }()
 	data, err := io.ReadAll(response.Body)
 	if err != nil {
-		return fmt.Errorf("ask the player: %w", err)
+		return fmt.Errorf("query the simulator: %w", err)
 	}
 	if response.StatusCode != http.StatusOK {
 		return Refused{response.StatusCode, strings.TrimSpace(string(data))}
 	}
 	if err := json.Unmarshal(data, into); err != nil {
-		return fmt.Errorf("read the player's answer: %w", err)
+		return fmt.Errorf("read the simulator's response: %w", err)
 	}
 	return nil
 }

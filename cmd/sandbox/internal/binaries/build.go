@@ -58,7 +58,7 @@ func (r recipe) ensure(ctx context.Context, cache string, sources fs.FS, narrate
 	}
 	lock := filepath.Join(cache, "locks", "build.lock")
 	if held, err := state.Held(lock); err == nil && held {
-		fmt.Fprintln(narrate, "sandbox: waiting for another `sandbox build`, which may take minutes")
+		fmt.Fprintln(narrate, "sandbox: waiting for another `sandbox build` to finish, which may take several minutes")
 	}
 	unlock, err := state.LockFile(ctx, lock, "another `sandbox build`")
 	if err != nil {
@@ -84,7 +84,7 @@ func (r recipe) build(ctx context.Context, set Set, sources fs.FS, narrate io.Wr
 		set.Dir, r.duration)
 	temp := set.Dir + ".building"
 	if err := os.RemoveAll(temp); err != nil {
-		return fmt.Errorf("clear an interrupted build: %w", err)
+		return fmt.Errorf("remove the files of an interrupted build: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
 	out := filepath.Join(temp, "bin")
@@ -100,7 +100,7 @@ func (r recipe) build(ctx context.Context, set Set, sources fs.FS, narrate io.Wr
 		return err
 	}
 	if err := os.Rename(out, set.Dir); err != nil {
-		return fmt.Errorf("put the binaries in place: %w", err)
+		return fmt.Errorf("move the binaries into the cache: %w", err)
 	}
 	fmt.Fprintf(narrate, "sandbox: built in %s\n", time.Since(started).Round(time.Second))
 	return nil
@@ -109,7 +109,7 @@ func (r recipe) build(ctx context.Context, set Set, sources fs.FS, narrate io.Wr
 // writeSources lays out the modules that are built from, and makes out.
 func (r recipe) writeSources(sources fs.FS, dir, out string) error {
 	if err := os.MkdirAll(out, 0o755); err != nil {
-		return fmt.Errorf("make the build directory: %w", err)
+		return fmt.Errorf("create the build directory: %w", err)
 	}
 	for _, name := range r.sources {
 		data, err := fs.ReadFile(sources, name)
@@ -118,7 +118,7 @@ func (r recipe) writeSources(sources fs.FS, dir, out string) error {
 		}
 		target := filepath.Join(dir, filepath.FromSlash(laidOut(name)))
 		if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
-			return fmt.Errorf("make the build directory: %w", err)
+			return fmt.Errorf("create the build directory: %w", err)
 		}
 		if err := os.WriteFile(target, data, 0o644); err != nil {
 			return fmt.Errorf("write the sources of %s: %w", r.what, err)

@@ -37,7 +37,7 @@ func (s Set) imagePath(name string) string { return filepath.Join(s.Dir, "images
 // writeImages makes the images from the binaries of the set.
 func writeImages(set Set) error {
 	if err := os.MkdirAll(filepath.Join(set.Dir, "images"), 0o755); err != nil {
-		return fmt.Errorf("make the directory of images: %w", err)
+		return fmt.Errorf("create the image directory: %w", err)
 	}
 	contents := map[string][]string{
 		PauseImage:   {set.Path("pause")},

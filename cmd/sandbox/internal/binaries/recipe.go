@@ -56,7 +56,7 @@ func light() recipe {
 func nameComponents(out, binary string, names []string) error {
 	for _, name := range names {
 		if err := os.Symlink(binary, filepath.Join(out, name)); err != nil {
-			return fmt.Errorf("name a component of the control plane: %w", err)
+			return fmt.Errorf("link a control plane component: %w", err)
 		}
 	}
 	return nil
@@ -194,7 +194,7 @@ func linkAll(base Set, out string) error {
 	for _, entry := range entries {
 		target := filepath.Join("..", filepath.Base(base.Dir), entry.Name())
 		if err := os.Symlink(target, filepath.Join(out, entry.Name())); err != nil {
-			return fmt.Errorf("name a binary of the control plane: %w", err)
+			return fmt.Errorf("link a control plane binary: %w", err)
 		}
 	}
 	return nil

@@ -62,7 +62,7 @@ func Make(path string) error {
 			continue
 		}
 		if err := hierarchy.make(path); err != nil {
-			return fmt.Errorf("make cgroup %s in %s: %w", path, hierarchy.Dir, err)
+			return fmt.Errorf("create cgroup %s in %s: %w", path, hierarchy.Dir, err)
 		}
 	}
 	return nil

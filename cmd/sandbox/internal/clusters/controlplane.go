@@ -43,7 +43,7 @@ func server(cluster state.Cluster) string {
 func (m Manager) plane(spec *state.Spec, cluster state.Cluster) (kubernetes.Plane, error) {
 	nodes, err := netip.ParsePrefix(cluster.NodeCIDR)
 	if err != nil {
-		return kubernetes.Plane{}, fmt.Errorf("read the node network of cluster %s: %w", cluster.Name, err)
+		return kubernetes.Plane{}, fmt.Errorf("parse the node CIDR of cluster %s: %w", cluster.Name, err)
 	}
 	return kubernetes.Plane{
 		Cluster: cluster.Name, Binaries: m.Binaries, Dir: m.Dir.Place(cluster.Name), Credentials: m.Dir.Credentials(cluster.Name),
@@ -89,7 +89,7 @@ func (m Manager) logs(cluster string) string { return filepath.Join(m.Dir.Place(
 // launch starts a component in a session of its own, so that it outlives this command and its terminal.
 func (m Manager) launch(cluster string, process kubernetes.Process) error {
 	if err := os.MkdirAll(m.logs(cluster), 0o700); err != nil {
-		return fmt.Errorf("make the directory of logs: %w", err)
+		return fmt.Errorf("create the log directory: %w", err)
 	}
 	log, err := os.OpenFile(filepath.Join(m.logs(cluster), process.Name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -95,7 +95,7 @@ func (m Manager) begin(cluster string) (string, error) {
 	case !isWhole(running):
 		return "started", nil
 	}
-	return "runs already; checked", nil
+	return "already running; checked", nil
 }
 
 // Start starts a stopped cluster and waits until it serves and its nodes are Ready.
@@ -120,7 +120,7 @@ func (m Manager) Stop(ctx context.Context, _ *state.Spec, cluster state.Cluster)
 // removes its directory. A sandbox that is not there is no error.
 func (m Manager) Down(ctx context.Context) error {
 	if err := m.end(ctx, m.everything); err != nil {
-		return fmt.Errorf("end sandbox %s: %w", m.Dir.Name, err)
+		return fmt.Errorf("stop sandbox %s: %w", m.Dir.Name, err)
 	}
 	if err := os.RemoveAll(m.Dir.Path); err != nil {
 		return fmt.Errorf("remove sandbox %s: %w", m.Dir.Name, err)
@@ -141,7 +141,7 @@ func (m Manager) everything() ([]processes.Process, error) {
 
 // end kills the processes that find gives. The sandbox's lock is held: none of them is another command's.
 func (m Manager) end(ctx context.Context, find func() ([]processes.Process, error)) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, endTimeout, errors.New("killed processes are still there"))
+	ctx, cancel := context.WithTimeoutCause(ctx, endTimeout, errors.New("processes are still running after SIGKILL"))
 	defer cancel()
 	return processes.End(ctx, 0, find)
 }

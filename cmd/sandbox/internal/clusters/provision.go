@@ -64,7 +64,7 @@ func objectsOf(sandbox string, cluster state.Cluster) ([]runtime.Object, error) 
 	objects = append(objects, names)
 	prefix, err := netip.ParsePrefix(cluster.NodeCIDR)
 	if err != nil {
-		return nil, fmt.Errorf("read the node network of cluster %s: %w", cluster.Name, err)
+		return nil, fmt.Errorf("parse the node CIDR of cluster %s: %w", cluster.Name, err)
 	}
 	address := prefix.Addr()
 	for _, zone := range cluster.Zones {
@@ -101,7 +101,7 @@ func node(cluster state.Cluster, zone string, n int, address netip.Addr) *corev1
 func clusterDNS(cluster state.Cluster) (*corev1.Service, error) {
 	prefix, err := netip.ParsePrefix(cluster.ServiceCIDR)
 	if err != nil {
-		return nil, fmt.Errorf("read the Service network of cluster %s: %w", cluster.Name, err)
+		return nil, fmt.Errorf("parse the Service CIDR of cluster %s: %w", cluster.Name, err)
 	}
 	address := prefix.Addr()
 	for range 10 {
@@ -164,7 +164,7 @@ func apply(ctx context.Context, client kubernetes.Interface, object runtime.Obje
 
 // waitUsable waits until every node is Ready and untainted and pods in `default` can be admitted.
 func waitUsable(ctx context.Context, client kubernetes.Interface, cluster state.Cluster) error {
-	missing := "an answer of the API server"
+	missing := "a response from the API server"
 	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
 		nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 		if err != nil {
@@ -177,7 +177,7 @@ func waitUsable(ctx context.Context, client kubernetes.Interface, cluster state.
 			}
 		}
 		if want := len(cluster.Zones) * cluster.NodesPerZone; ready < want {
-			missing = fmt.Sprintf("%d of %d nodes Ready", ready, want)
+			missing = fmt.Sprintf("all nodes to be Ready (%d of %d)", ready, want)
 			return false, nil
 		}
 		missing = "the default service account"
@@ -185,7 +185,7 @@ func waitUsable(ctx context.Context, client kubernetes.Interface, cluster state.
 		return err == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait for cluster %s: waited for %s: %w", cluster.Name, missing, err)
+		return fmt.Errorf("cluster %s is not ready: still waiting for %s: %w", cluster.Name, missing, err)
 	}
 	return nil
 }
@@ -198,14 +198,14 @@ const rootCA = "kube-root-ca.crt"
 func waitControllers(ctx context.Context, client kubernetes.Interface, cluster string) error {
 	maps := client.CoreV1().ConfigMaps(metav1.NamespaceDefault)
 	if err := maps.Delete(ctx, rootCA, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("delete ConfigMap %s of cluster %s, for its controller manager to make it again: %w", rootCA, cluster, err)
+		return fmt.Errorf("delete ConfigMap %s in cluster %s to check that kube-controller-manager recreates it: %w", rootCA, cluster, err)
 	}
 	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
 		_, err := maps.Get(ctx, rootCA, metav1.GetOptions{})
 		return err == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait for cluster %s: its controller manager does not make ConfigMap %s again: %w", cluster, rootCA, err)
+		return fmt.Errorf("cluster %s is not ready: kube-controller-manager has not recreated ConfigMap %s: %w", cluster, rootCA, err)
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func (c *Client) Run(args []string) Result {
 	case "version":
 		run = c.version
 	default:
-		return failed(args, fmt.Errorf("the sandbox's simulated database does not have the command %q", strings.Join(args, " ")))
+		return failed(args, fmt.Errorf("the sandbox's simulated database does not support the command %q", strings.Join(args, " ")))
 	}
 	parsed, positional, err := parse(command, rest)
 	if err != nil {
@@ -285,5 +285,5 @@ func (c *Client) version(options, []string) (string, error) {
 	if m == nil {
 		return "", errors.New("no node runs in this pod")
 	}
-	return "Build Tag:        " + m.Build + "\nBuild Type:       played\n", nil
+	return "Build Tag:        " + m.Build + "\nBuild Type:       simulated\n", nil
 }

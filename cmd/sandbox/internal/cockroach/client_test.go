@@ -97,7 +97,7 @@ func TestCommands(t *testing.T) {
 			false,
 			[]string{"sql", "--insecure", "-e", "SELECT 1; DROP TABLE x"},
 			Result{
-				Stdout: "?column?\n1\n", Stderr: "ERROR: the sandbox's simulated database does not know this statement: DROP TABLE " +
+				Stdout: "?column?\n1\n", Stderr: "ERROR: the sandbox's simulated database does not support this statement: DROP TABLE " +
 					"x\nSQLSTATE: 0A000\nFailed running \"sql\"\n", Code: 1,
 			},
 		},
@@ -118,20 +118,20 @@ func TestCommands(t *testing.T) {
 			false,
 			[]string{"debug", "zip", "--insecure"},
 			Result{
-				Stderr: "ERROR: the sandbox's simulated database does not have the command \"debug zip --insecure\"\nFailed " +
+				Stderr: "ERROR: the sandbox's simulated database does not support the command \"debug zip --insecure\"\nFailed " +
 					"running \"debug\"\n", Code: 1,
 			},
 		},
 		"no command": {
 			false, nil, Result{
-				Stderr: "ERROR: the sandbox's simulated database does not have the command \"\"\nFailed running \"\"\n", Code: 1,
+				Stderr: "ERROR: the sandbox's simulated database does not support the command \"\"\nFailed running \"\"\n", Code: 1,
 			},
 		},
 		"a format that is not played": {
 			false,
 			[]string{"node", "ls", "--insecure", "--format=html"},
 			Result{
-				Stderr: "ERROR: invalid argument \"html\" for \"--format\" flag: the sandbox plays csv, tsv and table\nFailed running " +
+				Stderr: "ERROR: invalid argument \"html\" for \"--format\" flag: the sandbox supports csv, tsv and table\nFailed running " +
 					"\"node ls\"\n", Code: 1,
 			},
 		},
@@ -140,7 +140,7 @@ func TestCommands(t *testing.T) {
 			[]string{"node", "status", "9", "--insecure"},
 			Result{Stderr: "ERROR: node 9 doesn't exist\nFailed running \"node status\"\n", Code: 1},
 		},
-		"version": {false, []string{"version"}, Result{Stdout: "Build Tag:        v25.4.1\nBuild Type:       played\n"}},
+		"version": {false, []string{"version"}, Result{Stdout: "Build Tag:        v25.4.1\nBuild Type:       simulated\n"}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -60,8 +60,8 @@ func (c *Client) decommission(o options, ids []string) (string, error) {
 		return "", fmt.Errorf("invalid argument %q for \"--checks\" flag", o.checks)
 	}
 	if o.wait != "none" && !o.dryRun {
-		return "", errors.New("the sandbox's simulated database decommissions with --wait=none only: repeat that until " +
-			"the nodes are decommissioned")
+		return "", errors.New("the sandbox's simulated database supports only --wait=none: repeat the command until the nodes are " +
+			"decommissioned")
 	}
 	view, nodes, err := c.named(o, ids)
 	if err != nil {

@@ -142,7 +142,7 @@ func render(format string, headers []string, rows [][]string) (string, error) {
 	case "table":
 		writeTable(&out, headers, rows)
 	default:
-		return "", fmt.Errorf("invalid argument %q for \"--format\" flag: the sandbox plays csv, tsv and table", format)
+		return "", fmt.Errorf("invalid argument %q for \"--format\" flag: the sandbox supports csv, tsv and table", format)
 	}
 	return out.String(), nil
 }

@@ -16,7 +16,7 @@ type Shell struct {
 	Answer func(statement string) Result
 }
 
-const welcome = `# The sandbox plays this database: it keeps no tables. It answers, for example:
+const welcome = `# This database is simulated by the sandbox and stores no tables. Supported statements include:
 #   SELECT version();  SELECT crdb_internal.node_id();  SHOW ZONE CONFIGURATIONS;
 # To exit, type: \q
 `

@@ -88,7 +88,7 @@ func query(d *database.Database, m *database.Member, text, format string) (strin
 	case "select crdb_internal.cluster_id(), crdb_internal.node_id()":
 		headers, row = []string{"crdb_internal.cluster_id", "crdb_internal.node_id"}, []string{d.ClusterID, strconv.Itoa(m.NodeID)}
 	case "select version()":
-		headers[0], row[0] = "version", "CockroachDB CCL "+m.Build+" (played by the sandbox)"
+		headers[0], row[0] = "version", "CockroachDB CCL "+m.Build+" (simulated by the sandbox)"
 	case "select 1":
 		headers[0], row[0] = "?column?", "1"
 	case "show zone configurations":
@@ -108,7 +108,7 @@ func query(d *database.Database, m *database.Member, text, format string) (strin
 	case "show cluster setting cluster.preserve_downgrade_option":
 		headers[0], row[0] = "cluster.preserve_downgrade_option", d.Held
 	default:
-		return "", fmt.Errorf("the sandbox's simulated database does not know this statement: %s\nSQLSTATE: 0A000",
+		return "", fmt.Errorf("the sandbox's simulated database does not support this statement: %s\nSQLSTATE: 0A000",
 			strings.TrimSpace(statement))
 	}
 	if alias != "" {

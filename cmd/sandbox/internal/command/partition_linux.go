@@ -36,9 +36,10 @@ func (a containerCommands) partition() *cobra.Command {
 	var oneWay bool
 	cmd := &cobra.Command{
 		Use:   "partition A B",
-		Short: "Cut two clusters, or a cluster and an outside place, off from each other; the machine still reaches both",
-		Long: "Cut A and B off from each other, until `heal`: nothing of the one arrives at the other, be it from control planes, nodes\n" +
-			"or pods. With --one-way A cannot open connections to B, while B still can to A.",
+		Short: "Partition the network between two clusters or client hosts",
+		Long: "Drop all traffic between A and B until you run `sandbox heal`. A and B are\n" +
+			"clusters (control plane, nodes and pods) or client hosts. This machine can\n" +
+			"still reach both. With --one-way, A cannot open connections to B, but B can\nstill open connections to A.",
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withContainers(cmd.Context(), "partition", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
@@ -49,7 +50,7 @@ func (a containerCommands) partition() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&oneWay, "one-way", false, "only A cannot open connections to B")
+	cmd.Flags().BoolVar(&oneWay, "one-way", false, "block only new connections from A to B")
 	return cmd
 }
 
@@ -57,10 +58,10 @@ func (a containerCommands) partition() *cobra.Command {
 func (a containerCommands) heal() *cobra.Command {
 	return &cobra.Command{
 		Use:   "heal [A B]",
-		Short: "End the partition between two, or every partition",
+		Short: "Remove the partition between A and B, or all partitions",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 0 && len(args) != 2 {
-				return fmt.Errorf("heal: name both sides, or none to end every partition")
+				return fmt.Errorf("heal: specify both sides of a partition, or no arguments to remove all partitions")
 			}
 			return nil
 		},
@@ -87,11 +88,11 @@ func checkSides(spec *state.Spec, sides []string) error {
 	}
 	for _, side := range sides {
 		if !slices.Contains(layout.Sides(), side) {
-			return fmt.Errorf("sandbox %s has no cluster or outside place %q; it has %v", spec.Name, side, layout.Sides())
+			return fmt.Errorf("sandbox %s has no cluster or client host %q; available: %v", spec.Name, side, layout.Sides())
 		}
 	}
 	if sides[0] == sides[1] {
-		return fmt.Errorf("%q cannot be cut off from itself; name two of %v", sides[0], layout.Sides())
+		return fmt.Errorf("cannot partition %q from itself; choose two of %v", sides[0], layout.Sides())
 	}
 	return nil
 }
@@ -121,7 +122,7 @@ func (a containerCommands) applyPartitions(
 func (a containerCommands) kill() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kill NODE",
-		Short: "End a node at once, with everything on it; `start` or `up` bring it back",
+		Short: "Kill a node and its pods; `start` or `up` restarts it",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withContainers(cmd.Context(), "kill", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {

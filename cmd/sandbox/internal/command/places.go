@@ -26,7 +26,7 @@ func outsideOf(spec *state.Spec) []clusters.Place {
 
 // writePlaces prints where everything is, and who is cut off from whom.
 func (d statusDocument) writePlaces(table io.Writer) {
-	fmt.Fprintln(table, "\nPLACE\tKIND\tRUNS\tADDRESS\tPODS\tZONE")
+	fmt.Fprintln(table, "\nHOST\tKIND\tRUNNING\tADDRESS\tPOD CIDR\tZONE")
 	for _, cluster := range d.Clusters {
 		for _, place := range cluster.Places {
 			kind := places.ControlPlane

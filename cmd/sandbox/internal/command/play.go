@@ -19,7 +19,7 @@ import (
 func (a *app) play() *cobra.Command {
 	return &cobra.Command{
 		Use:    "play",
-		Short:  "Play pods, volumes and the database (started by `up`)",
+		Short:  "Run the simulator for pods, volumes and the database (started by `up`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -42,7 +42,7 @@ type databaseCommands struct{ *app }
 
 // db is `sandbox db`.
 func (a databaseCommands) db() *cobra.Command {
-	cmd := &cobra.Command{Use: "db", Short: "Look at the played database and change how long things take"}
+	cmd := &cobra.Command{Use: "db", Short: "Inspect the simulated database and configure its delays"}
 	cmd.AddCommand(a.dbState(), a.dbSet())
 	return cmd
 }
@@ -61,7 +61,7 @@ func (a databaseCommands) dbState() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "state",
-		Short: "Show the played databases: id, inits, nodes, who is live and ready on which claim",
+		Short: "Show the simulated databases and the state of their nodes",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := a.client()
@@ -90,8 +90,8 @@ func writeDatabases(out io.Writer, current admin.State) error {
 		if !d.Initialised {
 			id = "not initialised"
 		}
-		fmt.Fprintf(table, "database %d: %s, inits %d, quorate %t, under-replicated %t\n", d.Number, id, d.InitsAccepted, d.Quorate,
-			d.UnderReplicated)
+		fmt.Fprintf(table, "database %d: %s, initialisations %d, quorum %t, under-replicated %t\n", d.Number, id, d.InitsAccepted,
+			d.Quorate, d.UnderReplicated)
 		fmt.Fprintln(table, "NODE\tCLUSTER\tPOD\tLIVE\tREADY\tBUILD\tADDRESS\tLOCALITY")
 		for _, n := range d.Nodes {
 			fmt.Fprintf(table, "%d\t%s\t%s/%s\t%t\t%t\t%s\t%s\t%s\n", n.NodeID, n.Cluster, n.Namespace, n.Pod, n.Live, n.Ready, n.Build,
@@ -99,7 +99,7 @@ func writeDatabases(out io.Writer, current admin.State) error {
 		}
 	}
 	if len(current.Databases) == 0 {
-		fmt.Fprintln(table, "no database is played: no pod starts CockroachDB")
+		fmt.Fprintln(table, "no simulated database: no pod runs CockroachDB")
 	}
 	return table.Flush()
 }
@@ -109,22 +109,22 @@ func (a databaseCommands) dbSet() *cobra.Command {
 	var change admin.Change
 	cmd := &cobra.Command{
 		Use:     "set",
-		Short:   "Change how long things take, from now on",
+		Short:   "Set the delays of simulated pods and database nodes",
 		Example: "  sandbox db set --start-delay 2s --cluster use1\n  sandbox db set --under-replicated-for 3s",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runDBSet(cmd.Context(), change) },
 	}
-	cmd.Flags().StringVar(&change.Cluster, "cluster", "", "only this cluster (pull, start, termination, crash)")
+	cmd.Flags().StringVar(&change.Cluster, "cluster", "", "apply the pull, start, termination and crash delays to this cluster only")
 	duration := func(target **time.Duration, name, usage string) {
 		cmd.Flags().Var(&optionalDuration{target}, name, usage)
 	}
-	duration(&change.PullDelay, "pull-delay", "from binding until a pod's containers run")
-	duration(&change.StartDelay, "start-delay", "from running until ready")
-	duration(&change.TerminationDelay, "termination-delay", "from deletion until a pod is gone, at most its grace period")
-	duration(&change.CrashBackOff, "crash-back-off", "first wait of CrashLoopBackOff; it doubles up to ten times this")
-	duration(&change.UnderReplicatedFor, "under-replicated-for", "how long ranges stay under-replicated after a node came back")
-	duration(&change.DeadAfter, "dead-after", "how long a node is down before its replicas are made anew elsewhere")
-	duration(&change.HandOverFor, "hand-over-for", "how long a node that is decommissioned takes to hand its replicas to the others")
+	duration(&change.PullDelay, "pull-delay", "time from scheduling a pod until its containers are running")
+	duration(&change.StartDelay, "start-delay", "time from Running until a pod is Ready")
+	duration(&change.TerminationDelay, "termination-delay", "time a deleted pod takes to terminate, capped at its grace period")
+	duration(&change.CrashBackOff, "crash-back-off", "initial CrashLoopBackOff delay; doubles up to ten times this value")
+	duration(&change.UnderReplicatedFor, "under-replicated-for", "how long ranges stay under-replicated after a node restarts")
+	duration(&change.DeadAfter, "dead-after", "how long a node must be down before its ranges are re-replicated")
+	duration(&change.HandOverFor, "hand-over-for", "how long a decommissioning node takes to move its range replicas away")
 	return cmd
 }
 

@@ -15,7 +15,7 @@ func (a *app) preflight() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "preflight",
-		Short: "Say what this machine lacks to run real containers: one line for each missing right or package, with its mend",
+		Short: "List the privileges and packages missing for real containers",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if name != state.Containers {

@@ -16,9 +16,9 @@ import (
 func (a *app) rebuild() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rebuild CLUSTER",
-		Short: "Lose a cluster with all that is in it, and make a new one under its name",
-		Long: "Lose a cluster with all that is in it, and make a new one under its name, at the same address: with another identity,\n" +
-			"another certificate authority and empty volumes. The kubeconfig is written anew. Only with simulated nodes.",
+		Short: "Replace a cluster with an empty one of the same name",
+		Long: "Delete a cluster and all its data, then create an empty cluster with the same\n" +
+			"name and address. The new cluster has a different UID and CA, so the kubeconfig\nis regenerated. Requires simulated nodes.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withCluster(cmd.Context(), args[0], a.runRebuild)
@@ -31,7 +31,8 @@ func (a *app) rebuild() *cobra.Command {
 //nolint:revive // the parameters are those of runtime.Stop and runtime.Start
 func (a *app) runRebuild(runtime runtime, ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
 	if spec.Runtime == state.Containers {
-		return fmt.Errorf("rebuild %s: sandbox %s has real containers; it needs one with simulated nodes", cluster.Name, a.name)
+		return fmt.Errorf("cannot rebuild cluster %s: rebuild requires simulated nodes, but sandbox %s runs real containers",
+			cluster.Name, a.name)
 	}
 	if err := player.End(ctx, a.dir); err != nil {
 		return err
@@ -41,7 +42,7 @@ func (a *app) runRebuild(runtime runtime, ctx context.Context, spec *state.Spec,
 	}
 	for _, dir := range []string{a.dir.Place(cluster.Name), a.dir.Credentials(cluster.Name)} {
 		if err := os.RemoveAll(dir); err != nil {
-			return fmt.Errorf("remove what cluster %s was: %w", cluster.Name, err)
+			return fmt.Errorf("delete the data of cluster %s: %w", cluster.Name, err)
 		}
 	}
 	return a.bringUp(ctx, spec, binaries.Set{Dir: spec.Binaries})

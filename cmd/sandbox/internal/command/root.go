@@ -58,7 +58,7 @@ func Run(args []string, sources fs.FS, stdout, stderr io.Writer) int {
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "sandbox",
-		Short:         "Real Kubernetes control planes on loopback, with played nodes and a played database",
+		Short:         "Run local Kubernetes clusters with simulated nodes and a simulated database",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
@@ -70,8 +70,8 @@ func (a *app) root() *cobra.Command {
 			return err
 		},
 	}
-	root.PersistentFlags().StringVar(&a.name, "name", state.DefaultName, "which sandbox; several run side by side")
-	root.PersistentFlags().DurationVar(&a.timeout, "timeout", defaultTimeout, "give up waiting after this long")
+	root.PersistentFlags().StringVar(&a.name, "name", state.DefaultName, "sandbox name; several sandboxes can run at the same time")
+	root.PersistentFlags().DurationVar(&a.timeout, "timeout", defaultTimeout, "how long to wait before failing")
 	root.AddCommand(a.build(), a.up(), a.down(), a.status(), a.kubeconfig(), a.stop(), a.start(), a.rebuild(), a.play(),
 		databaseCommands{a}.db(), witnessCommands{a}.witness(), a.preflight())
 	root.AddCommand(a.linuxCommands()...)
@@ -80,7 +80,7 @@ func (a *app) root() *cobra.Command {
 
 // deadline bounds a command's waits.
 func (a *app) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("not done within %s (see --timeout)", a.timeout))
+	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %s (see --timeout)", a.timeout))
 }
 
 // locked runs do while no other command changes the sandbox.
@@ -99,7 +99,7 @@ func (a *app) build() *cobra.Command {
 	var kubernetes string
 	cmd := &cobra.Command{
 		Use:   "build",
-		Short: "Build the control plane and its tools into the cache (ten minutes or more on two cores the first time)",
+		Short: "Build and cache the Kubernetes binaries (10+ minutes on two cores)",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			older, err := binaries.FindOlder(kubernetes)
@@ -121,8 +121,8 @@ func (a *app) build() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&containers, "containers", false, "also what the containers runtime needs (about 3 minutes more the first time)")
-	cmd.Flags().BoolVar(&light, "light", false, "only what `up --light` needs (about 9 minutes on two cores the first time)")
+	cmd.Flags().BoolVar(&containers, "containers", false, "also build the containers runtime (about 3 more minutes the first time)")
+	cmd.Flags().BoolVar(&light, "light", false, "build only the binaries for `up --light` (about 9 minutes on two cores the first time)")
 	kubernetesFlag(cmd, &kubernetes)
 	cmd.MarkFlagsMutuallyExclusive("containers", "light", "kubernetes")
 	cmd.Flags().BoolVar(&printPath, "print-path", false, "print the directory of the binaries")
@@ -139,7 +139,7 @@ func kubernetesFlag(cmd *cobra.Command, version *string) {
 func (a *app) kubeconfig() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kubeconfig",
-		Short: "Print the path of the sandbox's kubeconfig: one context per cluster, named as the cluster",
+		Short: "Print the kubeconfig path; contexts are named after the clusters",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if _, err := a.dir.Load(); err != nil {
@@ -155,4 +155,4 @@ func (a *app) kubeconfig() *cobra.Command {
 }
 
 // errSandboxDiffers is why `up` does not touch a sandbox of another shape.
-var errSandboxDiffers = errors.New("exists with other clusters, nodes, feature gates, runtime or version of Kubernetes")
+var errSandboxDiffers = errors.New("already exists with different clusters, nodes, feature gates, runtime or Kubernetes version")

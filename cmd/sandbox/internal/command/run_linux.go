@@ -22,16 +22,17 @@ import (
 func (a containerCommands) run() *cobra.Command {
 	var at string
 	cmd := &cobra.Command{
-		Use:   "run --at PLACE -- COMMAND…",
-		Short: "Run a command in a place of its own on the sandbox's network, where a client lives",
-		Long: "Run a command in the foreground in an outside place: a network namespace with an address of its own from which control\n" +
-			"planes, nodes and pods of all clusters are reached. The place is made at first use and ends with `down`, and with it\n" +
-			"whatever still runs there. The command has the machine's files, and its exit code is that of `run`.",
+		Use:   "run --at HOST -- COMMAND…",
+		Short: "Run a command on a client host in the sandbox's network",
+		Long: "Run a command in the foreground on a client host: a network namespace with its\n" +
+			"own IP address that can reach the control planes, nodes and pods of all\n" +
+			"clusters. The host is created on first use. `sandbox down` removes it and kills\n" +
+			"its processes. The command uses this machine's file system, and `run` exits with\nthe command's exit code.",
 		Example: "  sandbox run --at client -- curl -k https://198.18.0.16:6443/version",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if at == "" {
-				return errors.New("run: say where with --at PLACE, such as --at client")
+				return errors.New("run: --at HOST is required, for example --at client")
 			}
 			var pid int
 			err := a.withContainers(cmd.Context(), "run", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
@@ -48,7 +49,7 @@ func (a containerCommands) run() *cobra.Command {
 			return a.runAt(pid, args)
 		},
 	}
-	cmd.Flags().StringVar(&at, "at", "", "the place, made if need be")
+	cmd.Flags().StringVar(&at, "at", "", "name of the client host; created if it does not exist")
 	cmd.Flags().SetInterspersed(false)
 	return cmd
 }
@@ -62,7 +63,7 @@ func (a containerCommands) addOutside(spec *state.Spec, name string) error {
 		return err
 	}
 	if len(spec.Outside) >= addresses.MaxOutside {
-		return fmt.Errorf("place %q: a sandbox has at most %d outside places", name, addresses.MaxOutside)
+		return fmt.Errorf("cannot create client host %q: a sandbox has at most %d client hosts", name, addresses.MaxOutside)
 	}
 	spec.Outside = append(spec.Outside, name)
 	return a.dir.Save(spec)
@@ -84,7 +85,7 @@ func (a containerCommands) runAt(pid int, args []string) error {
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find this program to run a command: %w", err)
+		return fmt.Errorf("locate the sandbox executable: %w", err)
 	}
 	cmd := exec.Command(self, append([]string{becomeCommand, path}, args...)...)
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = dir, os.Stdin, a.stdout, a.stderr
@@ -113,7 +114,7 @@ const becomeCommand = "run-inside"
 func (a containerCommands) become() *cobra.Command {
 	return &cobra.Command{
 		Use:                becomeCommand + " PATH NAME [ARGUMENT…]",
-		Short:              "Turn into another program (started by `run`)",
+		Short:              "Execute a program inside a client host (started by `run`)",
 		Hidden:             true,
 		Args:               cobra.MinimumNArgs(2),
 		DisableFlagParsing: true,
@@ -128,9 +129,9 @@ func (a containerCommands) become() *cobra.Command {
 func (a containerCommands) loadImage() *cobra.Command {
 	return &cobra.Command{
 		Use:   "load-image REF BINARY…",
-		Short: "Make an image of static binaries, and give it to every node",
-		Long: "Make an image of static binaries, the first its entry point, and import it on every node; there is no registry, so pods\n" +
-			"name it with imagePullPolicy: Never.",
+		Short: "Build an image from static binaries and load it on every node",
+		Long: "Build an image from static binaries and import it on every node. The first\n" +
+			"binary is the entry point. There is no registry, so pods that use the image\nmust set imagePullPolicy: Never.",
 		Example: "  sandbox load-image quorate.test/quorate:dev bin/quorate",
 		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {

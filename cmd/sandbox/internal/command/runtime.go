@@ -48,7 +48,8 @@ func (a *app) onlyContainers(spec *state.Spec, what string) error {
 	if spec.Runtime == state.Containers {
 		return nil
 	}
-	return fmt.Errorf("%s: sandbox %s has simulated nodes; it needs one of `sandbox up --runtime %s`", what, a.name, state.Containers)
+	return fmt.Errorf("%s requires real containers, but sandbox %s has simulated nodes; create a sandbox with `sandbox up --runtime "+
+		"%s`", what, a.name, state.Containers)
 }
 
 // exitCode is a command's own exit code, passed on without a word.

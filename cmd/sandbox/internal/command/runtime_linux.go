@@ -57,19 +57,19 @@ func (a containerCommands) nodeInit() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:    namespaces.InitName,
-		Short:  "Be process 1 of a place (started by `up`)",
+		Short:  "Run as PID 1 of an emulated host (started by `up`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		// It belongs to no directory of sandboxes: it is told what it needs.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if os.Getpid() != 1 {
-				return fmt.Errorf("%s is process 1 of new namespaces and is started by `sandbox up`", namespaces.InitName)
+				return fmt.Errorf("%s must run as PID 1 in new namespaces; use `sandbox up` instead", namespaces.InitName)
 			}
 			return nodes.Run(cmd.Context(), file, os.Stdin, a.stderr)
 		},
 	}
-	cmd.Flags().StringVar(&file, "file", "", "what the place is")
+	cmd.Flags().StringVar(&file, "file", "", "path of the host's configuration file")
 	return cmd
 }
 
@@ -77,14 +77,14 @@ func (a containerCommands) nodeInit() *cobra.Command {
 func (a containerCommands) probe() *cobra.Command {
 	return &cobra.Command{
 		Use:    preflight.ProbeCommand,
-		Short:  "Try what places need (started by `preflight`)",
+		Short:  "Test the privileges that emulated hosts need (started by `preflight`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		// It belongs to no directory of sandboxes: it is told what it needs.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if os.Getpid() != 1 {
-				return fmt.Errorf("%s runs in new namespaces and is started by `sandbox preflight`", preflight.ProbeCommand)
+				return fmt.Errorf("%s must run in new namespaces; use `sandbox preflight` instead", preflight.ProbeCommand)
 			}
 			for _, line := range preflight.Probe(cmd.Context()) {
 				fmt.Fprintln(a.stdout, line)

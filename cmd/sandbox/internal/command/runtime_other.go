@@ -14,7 +14,7 @@ import (
 )
 
 // errNeedsLinux is why there are no real containers here.
-var errNeedsLinux = errors.New("real containers run in Linux namespaces: use Linux, or the simulated runtime")
+var errNeedsLinux = errors.New("real containers require Linux namespaces: use Linux, or the simulated runtime")
 
 func realContainers(state.Dir, binaries.Set) (runtime, error) { return runtime{}, errNeedsLinux }
 

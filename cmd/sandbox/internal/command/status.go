@@ -37,7 +37,7 @@ func (a *app) status() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show what runs",
+		Short: "Show the state of the sandbox's clusters",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			document, err := a.readStatus(cmd.Context())
@@ -118,7 +118,7 @@ func (d statusDocument) writeText(out io.Writer) error {
 	if d.Player {
 		player = "running"
 	}
-	fmt.Fprintf(table, "\nplayer: %s\nkubeconfig: %s\n", player, d.Kubeconfig)
+	fmt.Fprintf(table, "\nsimulator: %s\nkubeconfig: %s\n", player, d.Kubeconfig)
 	return table.Flush()
 }
 
@@ -136,9 +136,9 @@ func writeJSON(out io.Writer, document any) error {
 func (a *app) stop() *cobra.Command {
 	return &cobra.Command{
 		Use:   "stop CLUSTER",
-		Short: "Stop the whole control plane of a cluster, with real containers also its nodes; data is kept",
-		Long: "Stop the whole control plane of a cluster; its data is kept. What a simulated cluster plays goes on unobserved. With\n" +
-			"real containers the nodes end as well, at once, as in a region that loses its power.",
+		Short: "Stop a cluster and keep its data",
+		Long: "Stop a cluster's control plane and keep its data. Simulated pods keep running.\n" +
+			"With real containers, the nodes are killed too, as in a regional power failure.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withCluster(cmd.Context(), args[0], runtime.Stop)

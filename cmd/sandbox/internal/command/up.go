@@ -41,7 +41,7 @@ func (a *app) up() *cobra.Command {
 	flags := &upFlags{}
 	cmd := &cobra.Command{
 		Use:   "up",
-		Short: "Start the sandbox, or heal it: what runs already is left alone",
+		Short: "Start the sandbox, or restart any components that are not running",
 		Example: `  sandbox up
   sandbox up --cluster usw1=us-west1 --cluster use1=us-east1:us-east1-b,us-east1-c,us-east1-d
   sandbox up --runtime containers --nodes 2
@@ -52,22 +52,22 @@ func (a *app) up() *cobra.Command {
 	cmd.Flags().StringVar(&flags.config, "config", "", "YAML file: clusters: [{name, region, zones, nodesPerZone}], kubernetes, "+
 		"featureGates, runtime, nodes, networkPolicies, dualStack")
 	cmd.Flags().StringArrayVar(&flags.clusters, "cluster", nil, "NAME=REGION or NAME=REGION:ZONE,ZONE,…; repeat for each cluster")
-	cmd.Flags().StringSliceVar(&flags.regions, "regions", nil, "one cluster per region, named as the region")
-	cmd.Flags().IntVar(&flags.zonesPerRegion, "zones-per-region", 3, "zones of a cluster that names none: <region>-a, -b, …")
-	cmd.Flags().IntVar(&flags.nodesPerZone, "nodes-per-zone", 2, "nodes in each zone")
+	cmd.Flags().StringSliceVar(&flags.regions, "regions", nil, "create one cluster per region, named after the region")
+	cmd.Flags().IntVar(&flags.zonesPerRegion, "zones-per-region", 3, "number of zones for clusters that list none, named <region>-a, -b, …")
+	cmd.Flags().IntVar(&flags.nodesPerZone, "nodes-per-zone", 2, "number of nodes in each zone")
 	kubernetesFlag(cmd, &flags.kubernetes)
 	cmd.Flags().StringVar(&flags.featureGates, "feature-gates", "", "Kubernetes feature gates for all components, such as "+
 		"MaxUnavailableStatefulSet=false")
 	runtimeFlag(cmd, &flags.runtime, state.Simulated)
-	cmd.Flags().IntVar(&flags.nodes, "nodes", 0, "real nodes of each cluster, over which its zones are dealt (with --runtime containers; "+
-		"default 1)")
+	cmd.Flags().IntVar(&flags.nodes, "nodes", 0, "number of real nodes per cluster, assigned to zones round-robin (with --runtime "+
+		"containers; default 1)")
 	cmd.Flags().BoolVar(&flags.policies, "network-policies", false, "enforce NetworkPolicies")
-	cmd.Flags().BoolVar(&flags.dualStack, "dual-stack", false, "give pods and Services IPv6 addresses beside those of IPv4 (with "+
-		"--runtime containers)")
-	cmd.Flags().BoolVar(&flags.light, "light", false, "for demonstrations: fewer controllers are enough, which are built sooner (no "+
-		"DaemonSets, no autoscaling)")
-	cmd.Flags().StringVar(&flags.quorate, "quorate", "", "the quorate that runs as name server inside the clusters (default: the one "+
-		"beside this program)")
+	cmd.Flags().BoolVar(&flags.dualStack, "dual-stack", false, "give pods and Services both IPv4 and IPv6 addresses (with --runtime "+
+		"containers)")
+	cmd.Flags().BoolVar(&flags.light, "light", false, "use a smaller control plane that builds faster, for demos (no DaemonSets or "+
+		"autoscaling)")
+	cmd.Flags().StringVar(&flags.quorate, "quorate", "", "quorate binary to run as the in-cluster DNS server (default: quorate in the "+
+		"same directory as sandbox)")
 	cmd.MarkFlagsMutuallyExclusive("config", "cluster", "regions")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "nodes-per-zone")
 	return cmd
@@ -184,12 +184,12 @@ func program(name string) (string, error) {
 func buildable(wanted *state.Spec) error {
 	switch {
 	case wanted.Light && wanted.Runtime == state.Containers:
-		return fmt.Errorf("--light is for simulated nodes: --runtime %s needs all of Kubernetes", state.Containers)
+		return fmt.Errorf("--light requires simulated nodes and cannot be combined with --runtime %s", state.Containers)
 	case wanted.Kubernetes != "" && wanted.Runtime == state.Containers:
-		return fmt.Errorf("of Kubernetes %s there are control planes alone: for --runtime %s leave out --kubernetes, which gives %s",
+		return fmt.Errorf("only control planes are available for Kubernetes %s: with --runtime %s, omit --kubernetes to use %s",
 			wanted.Kubernetes, state.Containers, binaries.KubernetesVersion)
 	case wanted.Kubernetes != "" && wanted.Light:
-		return fmt.Errorf("--light is for Kubernetes %s: leave it out for %s", binaries.KubernetesVersion, wanted.Kubernetes)
+		return fmt.Errorf("--light supports only Kubernetes %s: omit --light to use %s", binaries.KubernetesVersion, wanted.Kubernetes)
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func (a *app) describe(ctx context.Context, wanted *state.Spec, asked bool) (*st
 func (a *app) down() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",
-		Short: "End everything that the sandbox started and remove its directory; the built binaries stay",
+		Short: "Stop the sandbox and delete its data; cached binaries are kept",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := a.deadline(cmd.Context())

@@ -30,7 +30,7 @@ func (m Manager) LoadImage(ctx context.Context, spec *state.Spec, ref string, bi
 		}
 	}
 	if err := os.MkdirAll(m.Dir.Images(), 0o700); err != nil {
-		return fmt.Errorf("make the directory of images: %w", err)
+		return fmt.Errorf("create the image directory: %w", err)
 	}
 	archive := filepath.Join(m.Dir.Images(), strings.NewReplacer("/", "_", ":", "_", "@", "_").Replace(ref)+".tar")
 	if err := images.Write(archive, ref, binaries...); err != nil {
@@ -78,7 +78,8 @@ func checkStatic(binary string) error {
 	defer func() { _ = file.Close() }()
 	for _, part := range file.Progs {
 		if part.Type == elf.PT_INTERP {
-			return fmt.Errorf("%s is linked dynamically, and an image holds nothing else: build it with CGO_ENABLED=0", binary)
+			return fmt.Errorf("%s is dynamically linked, but sandbox images contain no shared libraries: build it with CGO_ENABLED=0",
+				binary)
 		}
 	}
 	return nil

@@ -56,7 +56,7 @@ func (m Manager) endPlaces(ctx context.Context, ending []places.Place) error {
 	failure := namespaces.Kill(ctx, inits...)
 	for _, place := range ending {
 		if err := m.endPlace(ctx, place.Name); err != nil {
-			failure = errors.Join(failure, fmt.Errorf("end %s: %w", place.Name, err))
+			failure = errors.Join(failure, fmt.Errorf("stop %s: %w", place.Name, err))
 		}
 	}
 	return failure
@@ -83,10 +83,10 @@ func (m Manager) Down(ctx context.Context) error {
 		return err
 	}
 	if err := namespaces.Kill(ctx, inits...); err != nil {
-		return fmt.Errorf("end sandbox %s: %w", m.Dir.Name, err)
+		return fmt.Errorf("stop sandbox %s: %w", m.Dir.Name, err)
 	}
 	if err := errors.Join(m.network().Remove(), cgroups.Remove(ctx, m.cgroup())); err != nil {
-		return fmt.Errorf("end sandbox %s: %w", m.Dir.Name, err)
+		return fmt.Errorf("stop sandbox %s: %w", m.Dir.Name, err)
 	}
 	return nil
 }

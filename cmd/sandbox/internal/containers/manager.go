@@ -81,7 +81,7 @@ func (m Manager) connect(spec *state.Spec) (places.Map, error) {
 		return layout, err
 	}
 	if err := m.network().Claim(layout.Plan); err != nil {
-		return layout, fmt.Errorf("make the network %s of sandbox %s: %w", spec.Network, spec.Name, err)
+		return layout, fmt.Errorf("create network %s for sandbox %s: %w", spec.Network, spec.Name, err)
 	}
 	return layout, m.network().RouteMachine(layout)
 }
@@ -113,7 +113,7 @@ func (m Manager) ensureCluster(ctx context.Context, spec *state.Spec, layout pla
 	case len(started) > 0:
 		return "started", nil
 	}
-	return "runs already; checked", nil
+	return "already running; checked", nil
 }
 
 // ensurePlaces brings places to the running state, all at once, and names those that did not run.

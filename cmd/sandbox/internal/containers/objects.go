@@ -55,7 +55,7 @@ func create(ctx context.Context, client rest.Interface, object *unstructured.Uns
 		return nil
 	}
 	if !apierrors.IsNotFound(err) {
-		return fmt.Errorf("look for %s %s: %w", object.GetKind(), object.GetName(), err)
+		return fmt.Errorf("get %s %s: %w", object.GetKind(), object.GetName(), err)
 	}
 	body, err := object.MarshalJSON()
 	if err != nil {
@@ -64,7 +64,7 @@ func create(ctx context.Context, client rest.Interface, object *unstructured.Uns
 	err = client.Post().AbsPath(collection(object)).Param("fieldManager", fieldManager).
 		SetHeader("Content-Type", "application/json").Body(body).Do(ctx).Error()
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("make %s %s: %w", object.GetKind(), object.GetName(), err)
+		return fmt.Errorf("create %s %s: %w", object.GetKind(), object.GetName(), err)
 	}
 	return nil
 }
@@ -77,13 +77,13 @@ func setPodNetworks(ctx context.Context, client kubernetes.Interface, plan addre
 			var patch []byte
 			patch, err = json.Marshal(map[string]any{"spec": map[string]any{"podCIDR": place.Pods, "podCIDRs": plan.Networks(place.Pods)}})
 			if err != nil {
-				return fmt.Errorf("encode the pod network of node %s: %w", place.Name, err)
+				return fmt.Errorf("encode the pod CIDR of node %s: %w", place.Name, err)
 			}
 			_, err = client.CoreV1().Nodes().Patch(ctx, place.Name, types.StrategicMergePatchType, patch,
 				metav1.PatchOptions{FieldManager: fieldManager})
 		}
 		if err != nil {
-			return fmt.Errorf("set the pod network of node %s: %w", place.Name, err)
+			return fmt.Errorf("set the pod CIDR of node %s: %w", place.Name, err)
 		}
 	}
 	return nil

@@ -32,7 +32,7 @@ func (m Manager) EnsureOutside(ctx context.Context, spec *state.Spec, name strin
 	}
 	process, runs, err := m.running(name)
 	if err != nil || !runs {
-		return 0, errors.Join(fmt.Errorf("place %s has ended again; its log is %s", name, m.initLog(name)), err)
+		return 0, errors.Join(fmt.Errorf("client host %s exited unexpectedly; see %s", name, m.initLog(name)), err)
 	}
 	return process.PID, nil
 }
@@ -42,7 +42,7 @@ func (m Manager) ensureOutsidePlace(ctx context.Context, layout places.Map, plac
 		return kubernetes.Empty(m.Dir, layout.Plan, place.Name), nil
 	})
 	if err != nil {
-		return fmt.Errorf("place %s: %w; its log is %s", place.Name, err, m.initLog(place.Name))
+		return fmt.Errorf("start client host %s: %w; see %s", place.Name, err, m.initLog(place.Name))
 	}
 	return nil
 }

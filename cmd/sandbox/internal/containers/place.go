@@ -102,19 +102,19 @@ func (m Manager) launch(ctx context.Context, layout places.Map, place places.Pla
 	if err := started.Proceed(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, startWait, errors.New("it has not begun in "+startWait.String()))
+	ctx, cancel := context.WithTimeoutCause(ctx, startWait, errors.New("timed out after "+startWait.String()))
 	defer cancel()
 	err = wait.PollUntilContextCancel(ctx, startPoll, true, func(context.Context) (bool, error) {
 		if fileExists(description.Started) {
 			return true, nil
 		}
 		if errors.Is(syscall.Kill(started.PID, 0), syscall.ESRCH) {
-			return false, errors.New("its process 1 has ended")
+			return false, errors.New("its init process exited")
 		}
 		return false, nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait for it to begin: %w", errors.Join(err, context.Cause(ctx)))
+		return fmt.Errorf("wait for the host to start: %w", errors.Join(err, context.Cause(ctx)))
 	}
 	return nil
 }

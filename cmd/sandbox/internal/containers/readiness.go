@@ -82,7 +82,7 @@ func (r readiness) provision(ctx context.Context, connection client.Interface, r
 		return last == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("make the objects of cluster %s: %w; its log is %s", r.cluster.Name, errors.Join(context.Cause(ctx), last),
+		return fmt.Errorf("create the initial objects of cluster %s: %w; see %s", r.cluster.Name, errors.Join(context.Cause(ctx), last),
 			r.log(r.cluster.Name, "kube-apiserver"))
 	}
 	return nil
@@ -90,7 +90,7 @@ func (r readiness) provision(ctx context.Context, connection client.Interface, r
 
 // settle waits for nodes, images, DNS and what pods need to be admitted.
 func (r readiness) settle(ctx context.Context, connection client.Interface) error {
-	last := missing{"an answer of the API server", r.log(r.cluster.Name, "kube-apiserver")}
+	last := missing{"a response from the API server", r.log(r.cluster.Name, "kube-apiserver")}
 	checks := []func(context.Context, client.Interface) (missing, bool){r.nodes, r.images, r.account, r.dns}
 	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
 		for len(checks) > 0 {
@@ -104,8 +104,8 @@ func (r readiness) settle(ctx context.Context, connection client.Interface) erro
 		return true, nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait for cluster %s: waited for %s: %w; the log that may tell why is %s", r.cluster.Name, last.what,
-			context.Cause(ctx), last.log)
+		return fmt.Errorf("cluster %s is not ready: still waiting for %s: %w; see %s", r.cluster.Name, last.what, context.Cause(ctx),
+			last.log)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (r readiness) nodePlaces() []places.Place {
 func (r readiness) nodes(ctx context.Context, connection client.Interface) (missing, bool) {
 	listed, err := connection.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return missing{fmt.Sprintf("its list of nodes (%v)", err), r.log(r.cluster.Name, "kube-apiserver")}, false
+		return missing{fmt.Sprintf("the node list (%v)", err), r.log(r.cluster.Name, "kube-apiserver")}, false
 	}
 	for _, place := range r.nodePlaces() {
 		at := slices.IndexFunc(listed.Items, func(node corev1.Node) bool { return node.Name == place.Name })
@@ -144,7 +144,7 @@ func heartbeat(node *corev1.Node) time.Time {
 func (r readiness) images(context.Context, client.Interface) (missing, bool) {
 	for _, place := range r.nodePlaces() {
 		if !fileExists(r.imported(place.Name)) {
-			return missing{"the images of node " + place.Name, r.log(place.Name, "images")}, false
+			return missing{"images to be imported on node " + place.Name, r.log(place.Name, "images")}, false
 		}
 	}
 	return missing{}, true
@@ -159,7 +159,7 @@ func (r readiness) account(ctx context.Context, connection client.Interface) (mi
 // dns asks the cluster's DNS for the name of the API server. The server learns it through a service
 // address, so an answer tells that those work as well.
 func (r readiness) dns(ctx context.Context, connection client.Interface) (missing, bool) {
-	lacks := missing{"the cluster's DNS to answer", r.log(r.nodePlaces()[0].Name, "kubelet")}
+	lacks := missing{"the cluster DNS to respond", r.log(r.nodePlaces()[0].Name, "kubelet")}
 	pods, err := connection.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=kube-dns"})
 	if err != nil {
 		return lacks, false

@@ -45,7 +45,7 @@ type Subject struct {
 func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the key of the authority: %w", err)
+		return nil, fmt.Errorf("generate the CA key: %w", err)
 	}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name},
@@ -54,11 +54,11 @@ func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of the authority: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	certificate, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("read the certificate of the authority: %w", err)
+		return nil, fmt.Errorf("parse the CA certificate: %w", err)
 	}
 	return &authority{certificate, key, now}, writePair(dir, "ca", der, key)
 }
@@ -67,11 +67,11 @@ func newAuthority(dir, name string, now time.Time) (*authority, error) {
 func (a *authority) issue(dir string, subject Subject) error {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
 	if err != nil {
-		return fmt.Errorf("number the certificate %s: %w", subject.File, err)
+		return fmt.Errorf("generate a serial number for certificate %s: %w", subject.File, err)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return fmt.Errorf("make the key %s: %w", subject.File, err)
+		return fmt.Errorf("generate key %s: %w", subject.File, err)
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: subject.User}, DNSNames: subject.Names,
@@ -114,15 +114,15 @@ func writePEM(path, kind string, data []byte) error {
 func writeServiceAccountKeys(dir string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return fmt.Errorf("make the key of service accounts: %w", err)
+		return fmt.Errorf("generate the service account signing key: %w", err)
 	}
 	private, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
-		return fmt.Errorf("encode the key of service accounts: %w", err)
+		return fmt.Errorf("encode the service account signing key: %w", err)
 	}
 	public, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
 	if err != nil {
-		return fmt.Errorf("encode the public key of service accounts: %w", err)
+		return fmt.Errorf("encode the service account public key: %w", err)
 	}
 	return errors.Join(
 		writePEM(filepath.Join(dir, "service-accounts.key"), "EC PRIVATE KEY", private),
@@ -138,7 +138,7 @@ func Ensure(dir, name string, subjects []Subject, now time.Time) error {
 	}
 	temp := dir + ".making"
 	if err := os.RemoveAll(temp); err != nil {
-		return fmt.Errorf("clear half-made credentials: %w", err)
+		return fmt.Errorf("remove incomplete credentials: %w", err)
 	}
 	signer, err := newAuthority(temp, name, now)
 	if err != nil {
@@ -153,7 +153,7 @@ func Ensure(dir, name string, subjects []Subject, now time.Time) error {
 		return err
 	}
 	if err := os.Rename(temp, dir); err != nil {
-		return fmt.Errorf("put the credentials in place: %w", err)
+		return fmt.Errorf("move the credentials into place: %w", err)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func Start(ctx context.Context, program, dir string, server NameServer, home Hom
 	}
 	log, err := os.Create(filepath.Join(dir, LogFile))
 	if err != nil {
-		return nil, fmt.Errorf("open the log of a name server: %w", err)
+		return nil, fmt.Errorf("open the DNS server log: %w", err)
 	}
 	defer func() { _ = log.Close() }()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -67,14 +67,14 @@ func Start(ctx context.Context, program, dir string, server NameServer, home Hom
 	cmd.Env = []string{"HOME=" + dir, "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=5"} // as the manifests do
 	if err := cmd.Start(); err != nil {
 		cancel()
-		return nil, fmt.Errorf("start a name server: %w", err)
+		return nil, fmt.Errorf("start the DNS server: %w", err)
 	}
 	s := &Server{NameServer: server, Home: home, cancel: cancel, ended: make(chan struct{}), health: health}
 	go s.follow(ctx, filepath.Join(dir, LogFile), changed)
 	go func() {
 		err := cmd.Wait()
 		s.mu.Lock()
-		s.ready, s.failure = false, errors.Join(errors.New("the name server has ended"), err)
+		s.ready, s.failure = false, errors.Join(errors.New("the DNS server exited"), err)
 		s.mu.Unlock()
 		cancel()
 		close(s.ended)
@@ -100,7 +100,7 @@ func (n NameServer) arguments(dir, health string) []string {
 func freeAddress() (string, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return "", fmt.Errorf("find a port for a name server: %w", err)
+		return "", fmt.Errorf("find a free port for the DNS server: %w", err)
 	}
 	return listener.Addr().String(), listener.Close()
 }
@@ -203,7 +203,7 @@ func Clear(ctx context.Context, dir string) error {
 		err = os.RemoveAll(dir)
 	}
 	if err != nil {
-		return fmt.Errorf("clear away the name servers of a former player: %w", err)
+		return fmt.Errorf("clean up the DNS servers of a previous simulator process: %w", err)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func FindHome(topology, cluster string) (Home, error) {
 		}
 	}
 	if err := yaml.Unmarshal([]byte(topology), &read); err != nil {
-		return Home{}, fmt.Errorf("read the topology of a name server: %w", err)
+		return Home{}, fmt.Errorf("read the DNS server's topology: %w", err)
 	}
 	for _, region := range read.Spec.Regions {
 		for _, c := range region.Clusters {
@@ -42,7 +42,7 @@ func FindHome(topology, cluster string) (Home, error) {
 			return home, nil
 		}
 	}
-	return Home{}, fmt.Errorf("the topology of a name server has no cluster %q", cluster)
+	return Home{}, fmt.Errorf("the DNS server's topology has no cluster %q", cluster)
 }
 
 // Admits tells whether the forwarder answers a pod with that address.

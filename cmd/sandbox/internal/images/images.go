@@ -25,10 +25,10 @@ const BinaryDir = "/usr/local/bin"
 // binaries give the same bytes. A failure leaves no file.
 func Write(file, ref string, binaries ...string) error {
 	if len(binaries) == 0 {
-		return fmt.Errorf("make image %s: no binary is named", ref)
+		return fmt.Errorf("build image %s: no binary specified", ref)
 	}
 	if err := write(file, ref, binaries); err != nil {
-		return fmt.Errorf("make image %s: %w", ref, err)
+		return fmt.Errorf("build image %s: %w", ref, err)
 	}
 	return nil
 }

@@ -216,8 +216,8 @@ func (s *session) serveLogs(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, s.player.nameServers.log(pod.UID))
 			return
 		}
-		_, _ = fmt.Fprintf(w, "played by the sandbox: container %s of pod %s/%s, image %s, restarts %d\n",
-			status.Name, pod.Namespace, pod.Name, status.Image, status.RestartCount)
+		_, _ = fmt.Fprintf(w, "simulated by the sandbox: container %s of pod %s/%s, image %s, restarts %d\n", status.Name,
+			pod.Namespace, pod.Name, status.Image, status.RestartCount)
 		return
 	}
 	http.Error(w, fmt.Sprintf("container not found (%q)", r.PathValue("container")), http.StatusNotFound)

@@ -47,7 +47,7 @@ func (f forwarder) PortForward(ctx context.Context, _, _ string, port int32, str
 		return err
 	}
 	if config == nil {
-		return fmt.Errorf("nothing of pod %s listens on port %d", f.pod.Name, port)
+		return fmt.Errorf("pod %s is not listening on port %d", f.pod.Name, port)
 	}
 	return tls.Server(streamConn{stream}, config).HandshakeContext(ctx)
 }
@@ -57,7 +57,7 @@ func converse(ctx context.Context, address string, stream io.ReadWriteCloser) er
 	var dialer net.Dialer
 	connection, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
-		return fmt.Errorf("connect to the name server: %w", err)
+		return fmt.Errorf("connect to the DNS server: %w", err)
 	}
 	defer func() { _ = connection.Close() }()
 	go func() {
@@ -67,7 +67,7 @@ func converse(ctx context.Context, address string, stream io.ReadWriteCloser) er
 		}
 	}()
 	if _, err := io.Copy(stream, connection); err != nil {
-		return fmt.Errorf("pass on what the name server says: %w", err)
+		return fmt.Errorf("forward the DNS server's response: %w", err)
 	}
 	return nil
 }

@@ -29,10 +29,10 @@ func loadMemory(path string) (memory, error) {
 		return fresh, nil
 	}
 	if err != nil {
-		return fresh, fmt.Errorf("read what is played: %w", err)
+		return fresh, fmt.Errorf("read the simulator state: %w", err)
 	}
 	if err := json.Unmarshal(data, &fresh); err != nil {
-		return fresh, fmt.Errorf("read what is played from %s: %w", path, err)
+		return fresh, fmt.Errorf("read the simulator state from %s: %w", path, err)
 	}
 	return fresh, nil
 }
@@ -49,6 +49,6 @@ func (p *Player) remember() {
 		err = state.WriteFile(p.dir.PlayerState(), data)
 	}
 	if err != nil {
-		p.log.Error("what is played cannot be saved", "err", err)
+		p.log.Error("cannot save the simulator state", "err", err)
 	}
 }

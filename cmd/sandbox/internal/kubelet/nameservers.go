@@ -128,8 +128,8 @@ func (n *nameServers) log(uid types.UID) string {
 	return string(text)
 }
 
-var errNoProgram = errors.New("the sandbox has no quorate to run as this name server: build it beside the sandbox (`make build`), or " +
-	"name it with `sandbox up --quorate PATH`")
+var errNoProgram = errors.New("the sandbox cannot find a quorate binary to run this DNS server: run `make build` to build it next to " +
+	"the sandbox, or use `sandbox up --quorate PATH`")
 
 // keepNameServer brings up to date what the name server in a pod has mounted, and starts it where it does not run. It
 // tells whether it is ready, and whether it has ended or cannot be started.
@@ -150,7 +150,7 @@ func (w *work) keepNameServer(ctx context.Context, pod *corev1.Pod, invocation g
 		runs = err == nil
 	}
 	if err != nil {
-		w.session.player.log.Warn("a name server lacks something", "cluster", w.session.cluster.Name, "pod", pod.Name, "err", err)
+		w.session.player.log.Warn("cannot start or update a DNS server", "cluster", w.session.cluster.Name, "pod", pod.Name, "err", err)
 	}
 	return runs && server.Ready(), !runs
 }
@@ -162,7 +162,7 @@ func (w *work) startNameServer(ctx context.Context, pod *corev1.Pod, server gues
 	}
 	maps, err := w.client.CoreV1().ConfigMaps(pod.Namespace).Get(ctx, server.Topology.ConfigMap, metav1.GetOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("find the topology of a name server: %w", err)
+		return nil, fmt.Errorf("get the DNS server's topology: %w", err)
 	}
 	topology := maps.Data[server.Topology.Key]
 	home, err := guests.FindHome(topology, server.Cluster)
@@ -171,7 +171,7 @@ func (w *work) startNameServer(ctx context.Context, pod *corev1.Pod, server gues
 	}
 	config, err := clientcmd.LoadFromFile(w.session.player.dir.Kubeconfig())
 	if err != nil {
-		return nil, fmt.Errorf("find the API server of a name server's cluster: %w", err)
+		return nil, fmt.Errorf("find the API server of the DNS server's cluster: %w", err)
 	}
 	dir, own := all.home(pod.UID), clientcmdapi.NewConfig()
 	own.Clusters[home.Context] = config.Clusters[config.Contexts[w.session.cluster.Name].Cluster]
@@ -179,7 +179,7 @@ func (w *work) startNameServer(ctx context.Context, pod *corev1.Pod, server gues
 	own.Contexts[home.Context] = &clientcmdapi.Context{Cluster: home.Context, AuthInfo: home.Context}
 	opens, err := clientcmd.Write(*own)
 	if err != nil {
-		return nil, fmt.Errorf("encode the kubeconfig of a name server: %w", err)
+		return nil, fmt.Errorf("encode the DNS server's kubeconfig: %w", err)
 	}
 	err = errors.Join(state.WriteFile(filepath.Join(dir, guests.KubeconfigFile), opens),
 		state.WriteFile(filepath.Join(dir, guests.TopologyFile), []byte(topology)))
@@ -220,7 +220,7 @@ func (w *work) mount(ctx context.Context, pod *corev1.Pod, server guests.NameSer
 	credentials := filepath.Join(dir, guests.Credentials)
 	there, err := os.ReadDir(credentials)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("list the credentials of a name server: %w", err)
+		return fmt.Errorf("list the DNS server's credentials: %w", err)
 	}
 	for _, file := range there {
 		if _, stays := secret.Data[file.Name()]; !stays {

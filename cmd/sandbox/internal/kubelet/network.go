@@ -125,7 +125,7 @@ func (s *session) service(n int) netip.Addr {
 // keeps a played pod from any.
 func (e execution) timeout(argv []string) cockroach.Result {
 	if len(argv) != 7 || argv[2] != "bash" || !strings.HasPrefix(argv[4], `exec 3<>"/dev/tcp/`) {
-		return cockroach.Result{Stderr: "timeout: the sandbox plays it for connections alone\n", Code: 127}
+		return cockroach.Result{Stderr: "timeout: the sandbox simulates this command only for TCP connection checks\n", Code: 127}
 	}
 	if !e.connects(argv[5]) {
 		return cockroach.Result{Code: 124} // as timeout ends with whoever had no answer

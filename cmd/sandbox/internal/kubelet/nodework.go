@@ -91,7 +91,7 @@ func nodeConditions(node *corev1.Node, now time.Time) []corev1.NodeCondition {
 		},
 		{
 			Type: corev1.NodeNetworkUnavailable, Status: corev1.ConditionFalse, Reason: "RouteCreated",
-			Message: "the played network is there",
+			Message: "the simulated network is available",
 		},
 	}
 	for i := range conditions {

@@ -122,7 +122,7 @@ func (p *Player) decide(view podView) (pods.Decision, error) {
 	if decision.Running {
 		replica := replicaOf(view, invocation, facts.PodIP)
 		if replica.Disk == "" {
-			return pods.Decision{}, fmt.Errorf("pod %s: its claim %s is not known yet", played.key, invocation.StoreClaim)
+			return pods.Decision{}, fmt.Errorf("pod %s: PVC %s has not been observed yet", played.key, invocation.StoreClaim)
 		}
 		changed = p.world.Start(replica, played.line.Started.Add(facts.Delays.Start), now, uuid.NewString)
 	} else {
@@ -161,7 +161,7 @@ func (p *Player) assignAddress(played *playedPod, view podView) error {
 	}
 	address, err := addresses.Next()
 	if err != nil {
-		return fmt.Errorf("give pod %s in cluster %s an address: %w", played.key, view.cluster, err)
+		return fmt.Errorf("assign an IP address to pod %s in cluster %s: %w", played.key, view.cluster, err)
 	}
 	played.ip = address
 	p.remember()

@@ -57,7 +57,7 @@ func (e execution) answers(ctx context.Context, questions []string) cockroach.Re
 			case "authority":
 				err = e.askAuthority(ctx, target)
 			default:
-				err = errors.New("the sandbox does not play this question")
+				err = errors.New("the sandbox does not simulate this kind of probe")
 			}
 			lines[i] = fmt.Sprintf("%s\t%s\tok\t%d\n", kind, target, micros)
 			if err != nil {
@@ -73,7 +73,7 @@ func (e execution) answers(ctx context.Context, questions []string) cockroach.Re
 func (e execution) connect(target string) error {
 	to, err := netip.ParseAddrPort(target)
 	if err != nil {
-		return fmt.Errorf("the sandbox connects pods by their addresses alone: %w", err)
+		return fmt.Errorf("the sandbox can connect to pods only by IP address: %w", err)
 	}
 	for _, session := range e.player.sessions {
 		pods := session.podsWhere(func(p *corev1.Pod) bool { return p.Status.PodIP == to.Addr().String() && running(p) })
@@ -174,7 +174,8 @@ func (e execution) behind(service string) (string, error) {
 			continue
 		}
 		if address, err := netip.ParseAddr(e.pod.Status.PodIP); err != nil || !server.Admits(address) {
-			return "", fmt.Errorf("it answers REFUSED: %s is not in the podCIDRs of cluster %s", e.pod.Status.PodIP, e.session.cluster.Name)
+			return "", fmt.Errorf("the DNS server returned REFUSED: %s is not in the podCIDRs of cluster %s", e.pod.Status.PodIP,
+				e.session.cluster.Name)
 		}
 		return server.Address(server.Listen), nil
 	}
@@ -206,7 +207,7 @@ func (e execution) askAuthority(ctx context.Context, target string) error {
 	server, name, _ := strings.Cut(target, "/")
 	host, _, err := net.SplitHostPort(server)
 	if err != nil {
-		return fmt.Errorf("read the address of a name server: %w", err)
+		return fmt.Errorf("parse the DNS server address: %w", err)
 	}
 	if address, err := netip.ParseAddr(host); err != nil || !address.IsLoopback() {
 		if server, err = e.behind(host); err != nil {
@@ -218,7 +219,7 @@ func (e execution) askAuthority(ctx context.Context, target string) error {
 	}
 	out, err := exec.CommandContext(ctx, e.player.nameServers.program, "probe", "reach", "authority="+server+"/"+name).Output()
 	if err != nil {
-		return fmt.Errorf("ask the name server: %w", err)
+		return fmt.Errorf("query the DNS server: %w", err)
 	}
 	fields := strings.Split(strings.TrimSpace(string(out)), "\t")
 	if len(fields) == 4 && fields[2] == "ok" {

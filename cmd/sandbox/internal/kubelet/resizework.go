@@ -67,7 +67,7 @@ func (w *work) resizeClaim(ctx context.Context, key string, claim *corev1.Persis
 	}
 	volume, err := w.client.CoreV1().PersistentVolumes().Get(ctx, claim.Spec.VolumeName, metav1.GetOptions{})
 	if err != nil {
-		return fmt.Errorf("find the volume of claim %s: %w", key, err)
+		return fmt.Errorf("get the PV of PVC %s: %w", key, err)
 	}
 	if volume.Annotations[annProvisionedBy] != state.Provisioner {
 		return nil
@@ -76,11 +76,11 @@ func (w *work) resizeClaim(ctx context.Context, key string, claim *corev1.Persis
 	if class, err := w.client.StorageV1().StorageClasses().Get(ctx, volume.Spec.StorageClassName, metav1.GetOptions{}); err == nil {
 		r.driver = class.Annotations
 	} else if !apierrors.IsNotFound(err) {
-		return fmt.Errorf("find the class of claim %s: %w", key, err)
+		return fmt.Errorf("get the StorageClass of PVC %s: %w", key, err)
 	}
 	w.claimQueue.AddAfter(key, resizeRecheck) // neither its class nor the end of its pod is watched for
 	if err := r.next(ctx); err != nil && !apierrors.IsConflict(err) {
-		return fmt.Errorf("resize claim %s: %w", key, err)
+		return fmt.Errorf("resize PVC %s: %w", key, err)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (r resize) inController(ctx context.Context) error {
 	if size := r.claim.Status.AllocatedResources; r.volume.Spec.Capacity.Storage().Cmp(*size.Storage()) < 0 {
 		r.volume.Spec.Capacity, r.volume.Annotations[annGrewUnder] = size, user
 		if _, err := r.w.client.CoreV1().PersistentVolumes().Update(ctx, r.volume, metav1.UpdateOptions{}); err != nil {
-			return fmt.Errorf("enlarge its volume: %w", err)
+			return fmt.Errorf("expand the PV: %w", err)
 		}
 	}
 	r.addCondition(corev1.PersistentVolumeClaimFileSystemResizePending,
@@ -180,7 +180,7 @@ func (r resize) fail(ctx context.Context, answer string) error {
 		Source:  corev1.EventSource{Component: "external-resizer " + state.Provisioner},
 	}, metav1.CreateOptions{})
 	if err != nil {
-		return fmt.Errorf("tell of the driver's error: %w", err)
+		return fmt.Errorf("record an Event for the driver error: %w", err)
 	}
 	return nil
 }
@@ -212,7 +212,7 @@ func (r resize) enter(ctx context.Context, stage corev1.ClaimResourceStatus) err
 func (r resize) write(ctx context.Context) error {
 	claims := r.w.client.CoreV1().PersistentVolumeClaims(r.claim.Namespace)
 	if _, err := claims.UpdateStatus(ctx, r.claim, metav1.UpdateOptions{}); err != nil {
-		return fmt.Errorf("write its status: %w", err)
+		return fmt.Errorf("update the PVC status: %w", err)
 	}
 	return nil
 }

@@ -30,7 +30,8 @@ func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[
 	open := func(port int, handler http.Handler, config *tls.Config) error {
 		listener, err := net.Listen("tcp", admin.Address(port))
 		if err != nil {
-			return fmt.Errorf("open the player's port: %w; another program has taken it: `sandbox down` and `up` choose others", err)
+			return fmt.Errorf("listen on the simulator's port: %w; if another program is using it, run `sandbox down` and `sandbox up` "+
+				"to choose new ports", err)
 		}
 		if config != nil {
 			listener = tls.NewListener(listener, config)
@@ -41,7 +42,7 @@ func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[
 		servers = append(servers, server)
 		go func() {
 			if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-				player.log.Error("a port of the player closed", "port", port, "err", err)
+				player.log.Error("a listener of the simulator closed", "port", port, "err", err)
 			}
 		}()
 		return nil
@@ -70,7 +71,7 @@ func certificateOf(credentials string) (tls.Certificate, error) {
 	file := filepath.Join(credentials, kubernetes.KubeletFile)
 	certificate, err := tls.LoadX509KeyPair(file+".crt", file+".key")
 	if err != nil {
-		return certificate, fmt.Errorf("read the kubelets' certificate: %w; `sandbox up` makes it", err)
+		return certificate, fmt.Errorf("read the kubelet certificate: %w; run `sandbox up` to create it", err)
 	}
 	return certificate, nil
 }

@@ -125,7 +125,7 @@ func (s *session) watch(ctx context.Context, client kubernetes.Interface) error 
 			return
 		}
 		if failures++; failures >= probeFailures {
-			cancel(fmt.Errorf("the API server does not answer: %w", err))
+			cancel(fmt.Errorf("the API server is unreachable: %w", err))
 		}
 	}, probeEvery)
 	err := context.Cause(ctx)
@@ -145,7 +145,7 @@ func (s *session) pod(namespace, name string) (*corev1.Pod, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.pods == nil {
-		return nil, fmt.Errorf("cluster %s is not watched now", s.cluster.Name)
+		return nil, fmt.Errorf("the simulator is not connected to cluster %s", s.cluster.Name)
 	}
 	return s.pods.Pods(namespace).Get(name)
 }

@@ -113,7 +113,7 @@ func (p *processes) strangers(a, b database.Replica) bool {
 func (e execution) shell(argv []string) cockroach.Result {
 	invocation, isDatabase := database.FindInvocation(e.pod, "", "")
 	if len(argv) != 3 || argv[1] != "-c" || argv[2] != "kill -HUP 1" || !isDatabase {
-		return cockroach.Result{Stderr: "sh: the sandbox plays it for `kill -HUP 1` alone\n", Code: 127}
+		return cockroach.Result{Stderr: "sh: the sandbox simulates only `kill -HUP 1`\n", Code: 127}
 	}
 	if invocation.CertsDir == "" {
 		return cockroach.Result{}

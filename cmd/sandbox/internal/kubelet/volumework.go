@@ -26,14 +26,14 @@ const (
 func (w *work) handleClaim(ctx context.Context, key string) error {
 	namespace, name, err := cache.SplitMetaNamespaceKey(key)
 	if err != nil {
-		return fmt.Errorf("claim %q: %w", key, err)
+		return fmt.Errorf("PVC %q: %w", key, err)
 	}
 	claim, err := w.claimLister.PersistentVolumeClaims(namespace).Get(name)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("find claim %s: %w", key, err)
+		return fmt.Errorf("get PVC %s: %w", key, err)
 	}
 	if claim.Spec.VolumeName != "" {
 		return w.resizeClaim(ctx, key, claim)
@@ -44,7 +44,7 @@ func (w *work) handleClaim(ctx context.Context, key string) error {
 	}
 	node, err := w.nodeLister.Get(selected)
 	if err != nil {
-		return fmt.Errorf("find the node %s that claim %s is for: %w", selected, key, err)
+		return fmt.Errorf("get node %s, selected for PVC %s: %w", selected, key, err)
 	}
 	volume := volumeFor(claim, node.Labels[corev1.LabelTopologyZone])
 	class, err := w.client.StorageV1().StorageClasses().Get(ctx, volume.Spec.StorageClassName, metav1.GetOptions{})
@@ -52,11 +52,11 @@ func (w *work) handleClaim(ctx context.Context, key string) error {
 	case err == nil && class.ReclaimPolicy != nil:
 		volume.Spec.PersistentVolumeReclaimPolicy = *class.ReclaimPolicy
 	case err != nil && !apierrors.IsNotFound(err):
-		return fmt.Errorf("find the class of claim %s: %w", key, err)
+		return fmt.Errorf("get the StorageClass of PVC %s: %w", key, err)
 	}
 	_, err = w.client.CoreV1().PersistentVolumes().Create(ctx, volume, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("provision a volume for claim %s: %w", key, err)
+		return fmt.Errorf("provision a PV for PVC %s: %w", key, err)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (w *work) handleVolume(ctx context.Context, name string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("find volume %s: %w", name, err)
+		return fmt.Errorf("get PV %s: %w", name, err)
 	}
 	released := volume.Status.Phase == corev1.VolumeReleased &&
 		volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete
@@ -119,7 +119,7 @@ func (w *work) handleVolume(ctx context.Context, name string) error {
 	err = w.client.CoreV1().PersistentVolumes().Delete(ctx, name,
 		metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &volume.UID}})
 	if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-		return fmt.Errorf("delete volume %s: %w", name, err)
+		return fmt.Errorf("delete PV %s: %w", name, err)
 	}
 	return nil
 }

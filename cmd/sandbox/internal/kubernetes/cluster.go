@@ -122,7 +122,7 @@ func (c Cluster) featureGates() (map[string]bool, error) {
 		name, text, _ := strings.Cut(pair, "=")
 		on, err := strconv.ParseBool(text)
 		if err != nil {
-			return nil, fmt.Errorf("feature gate %q: write Name=true or Name=false", pair)
+			return nil, fmt.Errorf("feature gate %q: expected Name=true or Name=false", pair)
 		}
 		gates[name] = on
 	}

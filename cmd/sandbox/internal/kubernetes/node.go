@@ -103,7 +103,7 @@ func (c Cluster) wrappers(place string) string { return filepath.Join(c.etc(plac
 func (c Cluster) writeWrappers(place places.Place) error {
 	dir := c.wrappers(place.Name)
 	if err := os.RemoveAll(dir); err != nil {
-		return fmt.Errorf("clear the wrappers of a former life: %w", err)
+		return fmt.Errorf("remove the previous wrapper scripts: %w", err)
 	}
 	scripts, err := fs.Sub(templates, "templates/wrappers")
 	if err == nil {
@@ -113,7 +113,7 @@ func (c Cluster) writeWrappers(place places.Place) error {
 		err = errors.Join(err, os.Chmod(filepath.Join(dir, name), 0o700))
 	}
 	if err != nil {
-		return fmt.Errorf("write what kube-router calls: %w", err)
+		return fmt.Errorf("write the wrapper scripts for kube-router: %w", err)
 	}
 	return nil
 }

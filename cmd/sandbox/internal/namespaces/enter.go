@@ -47,7 +47,7 @@ func Run(pid int, cmd *exec.Cmd, kinds ...Kind) error {
 func EndWithParent(path string, args, env []string) error {
 	runtime.LockOSThread()
 	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0); err != nil {
-		return fmt.Errorf("ask to be ended with the parent: %w", err)
+		return fmt.Errorf("set the parent-death signal: %w", err)
 	}
 	if err := unix.Exec(path, args, env); err != nil {
 		return fmt.Errorf("start %s: %w", path, err)
@@ -59,7 +59,7 @@ func EndWithParent(path string, args, env []string) error {
 // mounts, and a pid namespace is that of its children only (setns(2)).
 func enter(pid int, kinds []Kind) error {
 	if err := unix.Unshare(unix.CLONE_FS); err != nil {
-		return fmt.Errorf("leave the shared file system attributes: %w", err)
+		return fmt.Errorf("unshare the file system attributes: %w", err)
 	}
 	files := make([]*os.File, len(kinds))
 	for i, kind := range kinds { // all before the first setns: /proc may be another one after

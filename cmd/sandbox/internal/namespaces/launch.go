@@ -35,10 +35,10 @@ type Init struct {
 func Launch(file, log string, env []string) (*Init, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program to start a place: %w", err)
+		return nil, fmt.Errorf("locate the sandbox executable to start an emulated host: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(log), 0o700); err != nil {
-		return nil, fmt.Errorf("make the directory of logs: %w", err)
+		return nil, fmt.Errorf("create the log directory: %w", err)
 	}
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -54,7 +54,7 @@ func Launch(file, log string, env []string) (*Init, error) {
 	}
 	proceed, err := cmd.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("make the pipe to a place: %w", err)
+		return nil, fmt.Errorf("create the pipe to the host's init process: %w", err)
 	}
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start a process in new namespaces (run `sandbox preflight`): %w", err)
@@ -67,7 +67,7 @@ func Launch(file, log string, env []string) (*Init, error) {
 func (i *Init) Proceed() error {
 	_, err := io.WriteString(i.proceed, Proceed)
 	if err = errors.Join(err, i.proceed.Close()); err != nil {
-		return fmt.Errorf("tell process 1 of a place (pid %d) to go on: %w", i.PID, err)
+		return fmt.Errorf("signal the host's init process (pid %d) to continue: %w", i.PID, err)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func Kill(ctx context.Context, inits ...processes.Process) error {
 	}
 	for _, fd := range waiting {
 		if err := awaitEnd(ctx, fd); err != nil {
-			failures = append(failures, fmt.Errorf("wait for the places of %d killed processes to be gone: %w", len(inits), err))
+			failures = append(failures, fmt.Errorf("wait for %d killed hosts to exit: %w", len(inits), err))
 			break
 		}
 	}
@@ -131,7 +131,7 @@ func signalKill(process processes.Process) (int, error) {
 		return -1, unix.Close(fd)
 	}
 	if err := unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0); err != nil && !errors.Is(err, unix.ESRCH) {
-		return fd, fmt.Errorf("end pid %d (%s): %w", process.PID, Description(process), err)
+		return fd, fmt.Errorf("kill pid %d (%s): %w", process.PID, Description(process), err)
 	}
 	return fd, nil
 }

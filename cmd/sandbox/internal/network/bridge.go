@@ -52,11 +52,11 @@ func (n Network) Claim(plan addresses.Plan) error {
 		err = netlink.LinkAdd(link)
 	}
 	if err != nil {
-		return fmt.Errorf("make bridge %s: %w", n.bridge(), err)
+		return fmt.Errorf("create bridge %s: %w", n.bridge(), err)
 	}
 	address := &netlink.Addr{IPNet: ipNet(netip.PrefixFrom(plan.Bridge(), plan.Hosts().Bits()))}
 	if err := netlink.AddrReplace(link, address); err != nil {
-		return fmt.Errorf("give bridge %s its address %s: %w", n.bridge(), address, err)
+		return fmt.Errorf("assign address %s to bridge %s: %w", address, n.bridge(), err)
 	}
 	if err := netlink.LinkSetUp(link); err != nil {
 		return fmt.Errorf("bring bridge %s up: %w", n.bridge(), err)
@@ -110,7 +110,7 @@ func (n Network) RouteMachine(m places.Map) error {
 	}
 	handle, err := netlink.NewHandle(unix.NETLINK_ROUTE)
 	if err != nil {
-		return fmt.Errorf("talk to the kernel about routes: %w", err)
+		return fmt.Errorf("open a netlink socket for routes: %w", err)
 	}
 	defer handle.Close()
 	return setRoutes(handle, link, m.Routes(places.Place{}))

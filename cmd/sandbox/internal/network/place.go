@@ -47,7 +47,7 @@ func (n Network) attach(ctx context.Context, m places.Map, place places.Place, p
 	defer handle.Close()
 	link, err := n.plugged(handle, place, namespace)
 	if err != nil {
-		return fmt.Errorf("plug it in: %w", err)
+		return fmt.Errorf("attach the host to the bridge: %w", err)
 	}
 	if err := bringUp(handle, link, m.Plan.Networks(netip.PrefixFrom(place.Address, m.Plan.Hosts().Bits()))); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (n Network) plugged(handle *netlink.Handle, place places.Place, namespace n
 		err = netlink.LinkSetMaster(cable, bridge)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("put %s on bridge %s: %w", n.cable(place.Address), n.bridge(), err)
+		return nil, fmt.Errorf("attach %s to bridge %s: %w", n.cable(place.Address), n.bridge(), err)
 	}
 	return link, nil
 }
@@ -105,7 +105,7 @@ func (n Network) plug(place places.Place, namespace netns.NsHandle) error {
 		PeerNamespace: netlink.NsFd(int(namespace)),
 	}
 	if err := netlink.LinkAdd(cable); err != nil {
-		return fmt.Errorf("make veth pair %s: %w", attributes.Name, err)
+		return fmt.Errorf("create veth pair %s: %w", attributes.Name, err)
 	}
 	if err := netlink.LinkSetUp(cable); err != nil {
 		return fmt.Errorf("bring %s up: %w", attributes.Name, err)
@@ -127,7 +127,7 @@ func (n Network) makePodBridge(handle *netlink.Handle, place places.Place) error
 	attributes.Name, attributes.HardwareAddr = PodBridge, n.hardware(place.Pods.Addr().Next())
 	err := handle.LinkAdd(&netlink.Bridge{LinkAttrs: attributes})
 	if err != nil && !errors.Is(err, unix.EEXIST) {
-		return fmt.Errorf("make the bridge of its pods: %w", err)
+		return fmt.Errorf("create the pod bridge: %w", err)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func bringUp(handle *netlink.Handle, link netlink.Link, addresses []netip.Prefix
 	}
 	for _, address := range addresses {
 		if err := handle.AddrReplace(link, &netlink.Addr{IPNet: ipNet(address), Flags: unix.IFA_F_NODAD}); err != nil {
-			return fmt.Errorf("give it the address %s: %w", address, err)
+			return fmt.Errorf("assign address %s: %w", address, err)
 		}
 	}
 	if err := handle.LinkSetUp(link); err != nil {
@@ -193,7 +193,7 @@ func SetFilter(ctx context.Context, m places.Map, place places.Place, pid int) e
 	cmd := exec.CommandContext(ctx, nft, "-f", "-")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(Ruleset(m.Filter(place))), &said, &said
 	if err := namespaces.Run(pid, cmd, namespaces.Network); err != nil {
-		return fmt.Errorf("set the filter of %s: %w: %s", place.Name, err, strings.TrimSpace(said.String()))
+		return fmt.Errorf("set the nftables rules of %s: %w: %s", place.Name, err, strings.TrimSpace(said.String()))
 	}
 	return nil
 }

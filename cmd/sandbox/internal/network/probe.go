@@ -27,8 +27,8 @@ func Free(plans []addresses.Plan) error {
 		}
 		uses = append(uses, err.Error())
 	}
-	return fmt.Errorf("no /18 network of %s is free (%s): end a sandbox, or remove the links or routes", addresses.Range(),
-		strings.Join(uses, "; "))
+	return fmt.Errorf("no /18 subnet of %s is free (%s): remove a sandbox with `sandbox down`, or delete the conflicting links or "+
+		"routes", addresses.Range(), strings.Join(uses, "; "))
 }
 
 // Probe tries to make the links that places need. It belongs in a network namespace that ends after.

@@ -27,7 +27,7 @@ func (s supervisor) awaitAPI(ctx context.Context, api *API) bool {
 	}}
 	authority, err := os.ReadFile(api.Authority)
 	if err != nil || !client.Transport.(*http.Transport).TLSClientConfig.RootCAs.AppendCertsFromPEM(authority) {
-		s.say("read the authority of %s from %s: %v; started without waiting for it", api.URL, api.Authority, err)
+		s.say("read the CA certificate of %s from %s: %v; starting without waiting for the API server", api.URL, api.Authority, err)
 		return ctx.Err() == nil
 	}
 	for !isReady(ctx, client, api.URL+"/readyz") {

@@ -67,11 +67,11 @@ type Images struct {
 func Read(file string) (Description, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return Description{}, fmt.Errorf("read the description of a place: %w", err)
+		return Description{}, fmt.Errorf("read the host configuration: %w", err)
 	}
 	var description Description
 	if err := json.Unmarshal(data, &description); err != nil {
-		return Description{}, fmt.Errorf("read the description of a place, %s: %w", file, err)
+		return Description{}, fmt.Errorf("parse the host configuration %s: %w", file, err)
 	}
 	return description, nil
 }
@@ -80,7 +80,7 @@ func Read(file string) (Description, error) {
 func (d Description) Write(file string) error {
 	data, err := json.MarshalIndent(d, "", "  ")
 	if err != nil {
-		return fmt.Errorf("encode the description of place %s: %w", d.HostName, err)
+		return fmt.Errorf("encode the configuration of host %s: %w", d.HostName, err)
 	}
 	return state.WriteFile(file, append(data, '\n'))
 }

@@ -23,7 +23,7 @@ func (s supervisor) importImages(ctx context.Context) {
 			return
 		}
 		wait = backOff(wait, 0)
-		s.say("import images: %v; tried again in %s", err, wait)
+		s.say("import images: %v; retrying in %s", err, wait)
 		if !pause(ctx, wait) {
 			return
 		}

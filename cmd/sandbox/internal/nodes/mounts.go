@@ -22,12 +22,12 @@ func (d Description) prepare() error {
 	}
 	for _, cover := range d.Covers {
 		if err := cover.mount(d.Keep); err != nil {
-			return fmt.Errorf("cover %s: %w", cover.Target, err)
+			return fmt.Errorf("mount over %s: %w", cover.Target, err)
 		}
 	}
 	for _, name := range d.Sysctls {
 		if err := coverSysctl(name, d.SysctlDir); err != nil {
-			return fmt.Errorf("cover the machine-wide setting %s: %w", name, err)
+			return fmt.Errorf("mount a private copy over sysctl %s: %w", name, err)
 		}
 	}
 	if err := unix.Sethostname([]byte(d.HostName)); err != nil {
@@ -49,7 +49,7 @@ func (d Description) setNetworkSysctls() error {
 	for name, value := range settings {
 		err := os.WriteFile(filepath.Join("/proc/sys", name), []byte(value), 0)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("set %s of the place: %w", name, err)
+			return fmt.Errorf("set sysctl %s in the emulated host: %w", name, err)
 		}
 	}
 	return nil
@@ -91,7 +91,7 @@ func (c Cover) mount(keep []string) error {
 			return err
 		}
 		if err := unix.Mount(fmt.Sprintf("/proc/self/fd/%d", file.Fd()), dir, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
-			return fmt.Errorf("keep %s: %w", dir, err)
+			return fmt.Errorf("bind-mount %s: %w", dir, err)
 		}
 	}
 	return nil

@@ -73,10 +73,10 @@ func (r *reaper) run(args, env []string, log *os.File) error {
 	}
 	status := <-ended
 	if status.Signaled() {
-		return fmt.Errorf("%s was ended by signal %s", args[0], status.Signal())
+		return fmt.Errorf("%s was terminated by signal %s", args[0], status.Signal())
 	}
 	if status.ExitStatus() != 0 {
-		return fmt.Errorf("%s ended with exit code %d", args[0], status.ExitStatus())
+		return fmt.Errorf("%s exited with code %d", args[0], status.ExitStatus())
 	}
 	return nil
 }

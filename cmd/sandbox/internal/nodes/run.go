@@ -27,7 +27,7 @@ func Run(ctx context.Context, file string, proceed io.Reader, narrate io.Writer)
 	}
 	reaper := newReaper()
 	if err := description.prepare(); err != nil {
-		return fmt.Errorf("prepare place %s: %w", description.HostName, err)
+		return fmt.Errorf("prepare host %s: %w", description.HostName, err)
 	}
 	if err := awaitProceed(proceed, description.HostName); err != nil {
 		return err
@@ -37,7 +37,7 @@ func Run(ctx context.Context, file string, proceed io.Reader, narrate io.Writer)
 		return err
 	}
 	if err := os.WriteFile(description.Started, []byte(time.Now().Format(time.RFC3339Nano)), 0o600); err != nil {
-		return fmt.Errorf("note that place %s has started: %w", description.HostName, err)
+		return fmt.Errorf("record that host %s has started: %w", description.HostName, err)
 	}
 	<-ctx.Done()
 	return nil // what runs in the place ends with process 1
@@ -49,7 +49,7 @@ func awaitProceed(proceed io.Reader, place string) error {
 	if line == namespaces.Proceed {
 		return nil
 	}
-	return errors.Join(fmt.Errorf("place %s was not connected: whoever started it has ended", place), err)
+	return errors.Join(fmt.Errorf("host %s was not connected to the network: its parent process exited", place), err)
 }
 
 // supervisor runs the components of a place.
@@ -63,7 +63,7 @@ type supervisor struct {
 // start begins everything; it goes on until ctx ends.
 func (s supervisor) start(ctx context.Context) error {
 	if err := os.MkdirAll(s.Logs, 0o700); err != nil {
-		return fmt.Errorf("make the directory of logs: %w", err)
+		return fmt.Errorf("create the log directory: %w", err)
 	}
 	if err := s.openVolumes(ctx); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (s supervisor) supervise(ctx context.Context, component Component, log *os.
 		began := time.Now()
 		err := s.reaper.run(component.Args, s.Environment, log)
 		wait = backOff(wait, time.Since(began))
-		s.say("%s ran for %s and ended (%v); it starts again in %s", component.Name, time.Since(began).Round(time.Millisecond), err, wait)
+		s.say("%s exited after %s (%v); restarting in %s", component.Name, time.Since(began).Round(time.Millisecond), err, wait)
 		if !pause(ctx, wait) {
 			return
 		}

@@ -46,6 +46,6 @@ func (s supervisor) open() {
 		}
 	}
 	if err != nil && !os.IsNotExist(err) {
-		s.say("volumes stay closed to others than root: %v", err)
+		s.say("cannot make volumes writable for non-root users: %v", err)
 	}
 }

@@ -92,7 +92,7 @@ func (m Map) Find(name string, kind Kind) (Place, error) {
 		}
 		known = append(known, place.Name)
 	}
-	return Place{}, fmt.Errorf("sandbox %s has no %s %q; it has %v", m.spec.Name, kind, name, known)
+	return Place{}, fmt.Errorf("sandbox %s has no %s %q; available: %v", m.spec.Name, kind, name, known)
 }
 
 // Route says through which address a network is reached.

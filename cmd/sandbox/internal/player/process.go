@@ -35,9 +35,9 @@ func Runs(dir state.Dir) (bool, error) { return state.Held(dir.PlayerLock()) }
 // there is another. The lock goes with the process.
 func Claim(ctx context.Context, dir state.Dir) (func(), error) {
 	if running, err := Runs(dir); err != nil || running {
-		return nil, errors.Join(fmt.Errorf("sandbox %s has a player already (lock %s)", dir.Name, dir.PlayerLock()), err)
+		return nil, errors.Join(fmt.Errorf("the simulator of sandbox %s is already running (lock %s)", dir.Name, dir.PlayerLock()), err)
 	}
-	unlock, err := state.LockFile(ctx, dir.PlayerLock(), "another player")
+	unlock, err := state.LockFile(ctx, dir.PlayerLock(), "another simulator process")
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func Ensure(ctx context.Context, paths state.Paths, dir state.Dir, spec *state.S
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, startWait, errors.New("no answer in "+startWait.String()))
+	ctx, cancel := context.WithTimeoutCause(ctx, startWait, errors.New("the simulator did not respond within "+startWait.String()))
 	defer cancel()
 	client := admin.Client{Port: spec.AdminPort, Token: spec.AdminToken}
 	return wait.PollUntilContextCancel(ctx, poll, true, func(ctx context.Context) (bool, error) {
@@ -69,7 +69,7 @@ func Ensure(ctx context.Context, paths state.Paths, dir state.Dir, spec *state.S
 		case err := <-exited:
 			// One that an interrupted command had just started may have been quicker.
 			if other, _ := Runs(dir); !other {
-				return false, fmt.Errorf("the player ended at once: %w; %s", err, tailOf(dir.PlayerLog()))
+				return false, fmt.Errorf("the simulator exited during startup: %w; %s", err, tailOf(dir.PlayerLog()))
 			}
 		default:
 		}
@@ -83,14 +83,14 @@ func Ensure(ctx context.Context, paths state.Paths, dir state.Dir, spec *state.S
 func launch(paths state.Paths, dir state.Dir) (chan error, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program to start the player: %w", err)
+		return nil, fmt.Errorf("locate the sandbox executable to start the simulator: %w", err)
 	}
 	if err := os.MkdirAll(dir.Player(), 0o700); err != nil {
-		return nil, fmt.Errorf("make the player's directory: %w", err)
+		return nil, fmt.Errorf("create the simulator's directory: %w", err)
 	}
 	log, err := os.OpenFile(dir.PlayerLog(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open the player's log: %w", err)
+		return nil, fmt.Errorf("open the simulator's log: %w", err)
 	}
 	defer func() { _ = log.Close() }()
 	cmd := exec.Command(self, "play", "--name", dir.Name)
@@ -100,7 +100,7 @@ func launch(paths state.Paths, dir state.Dir) (chan error, error) {
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the player: %w", err)
+		return nil, fmt.Errorf("start the simulator: %w", err)
 	}
 	exited := make(chan error, 1)
 	go func() { exited <- errors.Join(errors.New("exited"), cmd.Wait()) }()
@@ -123,7 +123,7 @@ func End(ctx context.Context, dir state.Dir) error {
 		}
 		pid, err := strconv.Atoi(strings.TrimSpace(string(data)))
 		if err != nil {
-			return false, fmt.Errorf("read the player's pid from %s: %w", dir.PlayerPID(), err)
+			return false, fmt.Errorf("read the simulator's pid from %s: %w", dir.PlayerPID(), err)
 		}
 		if time.Now().After(deadline) {
 			signal = syscall.SIGKILL
@@ -131,7 +131,7 @@ func End(ctx context.Context, dir state.Dir) error {
 		if !signalled[signal] {
 			signalled[signal] = true
 			if err := syscall.Kill(pid, signal); err != nil && !errors.Is(err, syscall.ESRCH) {
-				return false, fmt.Errorf("end the player (pid %d): %w", pid, err)
+				return false, fmt.Errorf("stop the simulator (pid %d): %w", pid, err)
 			}
 		}
 		return false, nil
@@ -147,5 +147,5 @@ func tailOf(path string) string {
 	if len(data) > logTail {
 		data = data[len(data)-logTail:]
 	}
-	return "its log says: " + strings.TrimSpace(string(data))
+	return "last log output: " + strings.TrimSpace(string(data))
 }

@@ -17,7 +17,7 @@ type Addresses struct {
 func NewAddresses(cidr string, last netip.Addr) (*Addresses, error) {
 	prefix, err := netip.ParsePrefix(cidr)
 	if err != nil {
-		return nil, fmt.Errorf("pod network %q: %w", cidr, err)
+		return nil, fmt.Errorf("pod CIDR %q: %w", cidr, err)
 	}
 	if !last.IsValid() || !prefix.Contains(last) {
 		last = prefix.Masked().Addr()
@@ -46,7 +46,7 @@ func (a *Addresses) Next() (netip.Addr, error) {
 		address = address.Next()
 		if !a.prefix.Contains(address) || !a.prefix.Contains(address.Next()) {
 			if wrapped {
-				return netip.Addr{}, fmt.Errorf("pod network %s is full", a.prefix)
+				return netip.Addr{}, fmt.Errorf("pod CIDR %s has no free addresses", a.prefix)
 			}
 			wrapped = true
 			address = first

@@ -79,8 +79,8 @@ func MissingForPolicies(ctx context.Context) []string {
 		return missing
 	}
 	if out, err := exec.CommandContext(ctx, "ipset", "list", "-name").CombinedOutput(); err != nil {
-		return []string{fmt.Sprintf("sets of addresses cannot be read, needed by network policies (%v, %s): load the kernel module ip_set",
-			err, bytes.TrimSpace(out))}
+		return []string{fmt.Sprintf("cannot list ipsets, which network policies require (%v, %s): load the kernel module ip_set", err,
+			bytes.TrimSpace(out))}
 	}
 	return nil
 }
@@ -91,13 +91,13 @@ func fileSystem(dir string) []string {
 	var found unix.Statfs_t
 	for err := unix.Statfs(dir, &found); err != nil; err = unix.Statfs(dir, &found) {
 		if dir == filepath.Dir(dir) {
-			return []string{fmt.Sprintf("the file system of the sandboxes is not known (%v): set %s", err, state.EnvSandboxes)}
+			return []string{fmt.Sprintf("cannot determine the file system of the sandbox directory (%v): set %s", err, state.EnvSandboxes)}
 		}
 		dir = filepath.Dir(dir) // not made yet
 	}
 	if found.Type == unix.OVERLAYFS_SUPER_MAGIC {
-		return []string{fmt.Sprintf("%s is on overlayfs, upon which containers cannot lie: set %s to a directory on a disk", dir,
-			state.EnvSandboxes)}
+		return []string{fmt.Sprintf("%s is on overlayfs, which cannot store container file systems: set %s to a directory on another "+
+			"file system", dir, state.EnvSandboxes)}
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func controlGroups(ctx context.Context) []string {
 	}
 	trial := cgroups.Path(fmt.Sprintf("preflight-%d", os.Getpid()))
 	if err := errors.Join(cgroups.Make(trial), cgroups.Remove(ctx, trial)); err != nil {
-		missing = append(missing, fmt.Sprintf("cgroups cannot be made (%v): mount the cgroup hierarchies writable", err))
+		missing = append(missing, fmt.Sprintf("cannot create cgroups (%v): mount the cgroup hierarchies writable", err))
 	}
 	return missing
 }
@@ -141,7 +141,7 @@ func controlGroups(ctx context.Context) []string {
 func namespaceRights(ctx context.Context) []string {
 	self, err := os.Executable()
 	if err != nil {
-		return []string{fmt.Sprintf("this program is not found again: %v", err)}
+		return []string{fmt.Sprintf("cannot locate the sandbox executable: %v", err)}
 	}
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, self, ProbeCommand)
@@ -150,8 +150,8 @@ func namespaceRights(ctx context.Context) []string {
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
 	}
 	if err := cmd.Run(); err != nil {
-		return []string{fmt.Sprintf("namespaces cannot be made (%v): give CAP_SYS_ADMIN, and a kernel with mount, pid, network, UTS and "+
-			"IPC namespaces", err)}
+		return []string{fmt.Sprintf("cannot create namespaces (%v): grant CAP_SYS_ADMIN, and use a kernel with mount, pid, network, UTS "+
+			"and IPC namespaces", err)}
 	}
 	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == '\n' })
 }
@@ -164,16 +164,16 @@ func Probe(ctx context.Context) []string {
 		what, mend string
 		try        func(context.Context) error
 	}{
-		{"mounts cannot be made", "give CAP_SYS_ADMIN", mounts},
+		{"cannot mount file systems", "grant CAP_SYS_ADMIN", mounts},
 		{"overlayfs cannot be mounted", "load the kernel module overlay, or build it into the kernel", overlay},
-		{"the host name cannot be set", "give CAP_SYS_ADMIN", func(context.Context) error { return unix.Sethostname([]byte("probe")) }},
-		{"network links cannot be made", "give CAP_NET_ADMIN, and a kernel with bridge and veth", func(context.Context) error {
+		{"the host name cannot be set", "grant CAP_SYS_ADMIN", func(context.Context) error { return unix.Sethostname([]byte("probe")) }},
+		{"cannot create network links", "grant CAP_NET_ADMIN, and use a kernel with bridge and veth", func(context.Context) error {
 			return network.Probe()
 		}},
-		{"packets cannot be forwarded", "give CAP_NET_ADMIN, and mount /proc/sys writable", func(context.Context) error {
+		{"cannot enable IP forwarding", "grant CAP_NET_ADMIN, and mount /proc/sys writable", func(context.Context) error {
 			return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0)
 		}},
-		{"nft cannot set rules", "give CAP_NET_ADMIN, and a kernel with nf_tables and nft_ct (5.13 or newer)", network.ProbeFilter},
+		{"nft cannot set rules", "grant CAP_NET_ADMIN, and use a kernel with nf_tables and nft_ct (5.13 or newer)", network.ProbeFilter},
 	} {
 		if err := trial.try(ctx); err != nil {
 			missing = append(missing, fmt.Sprintf("%s (%v): %s", trial.what, err, trial.mend))

@@ -48,7 +48,7 @@ func From(dir string) ([]Process, error) {
 func find(dir string, belongs func(process Process, prefix string) bool) ([]Process, error) {
 	all, err := list()
 	if err != nil {
-		return nil, fmt.Errorf("look for processes of %s: %w", dir, err)
+		return nil, fmt.Errorf("list the processes of %s: %w", dir, err)
 	}
 	prefix := filepath.Clean(dir) + string(filepath.Separator)
 	var found []Process
@@ -170,7 +170,7 @@ func (p Process) end(kill bool, asked map[int]bool) error {
 	}
 	asked[p.PID] = true
 	if err := syscall.Kill(p.PID, signal); err != nil && !errors.Is(err, syscall.ESRCH) {
-		return fmt.Errorf("end %s (pid %d): %w", p.Name(), p.PID, err)
+		return fmt.Errorf("terminate %s (pid %d): %w", p.Name(), p.PID, err)
 	}
 	return nil
 }
@@ -180,5 +180,5 @@ func stillThere(running []Process, why error) error {
 	if len(running) == 0 {
 		return nil
 	}
-	return fmt.Errorf("wait for %d processes to end, the first %s (pid %d): %w", len(running), running[0].Name(), running[0].PID, why)
+	return fmt.Errorf("wait for %d processes to exit, including %s (pid %d): %w", len(running), running[0].Name(), running[0].PID, why)
 }

@@ -28,7 +28,7 @@ func (d Dir) Lock(ctx context.Context) (func(), error) {
 // in the error who is in the way. The lock goes with the process, however it ends.
 func LockFile(ctx context.Context, path, waitsFor string) (func(), error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return nil, fmt.Errorf("make the lock directory: %w", err)
+		return nil, fmt.Errorf("create the lock directory: %w", err)
 	}
 	lock := flock.New(path)
 	held, err := lock.TryLockContext(ctx, lockPoll)
@@ -36,7 +36,7 @@ func LockFile(ctx context.Context, path, waitsFor string) (func(), error) {
 		return nil, fmt.Errorf("wait for %s (lock %s): %w", waitsFor, path, err)
 	}
 	if !held {
-		return nil, fmt.Errorf("wait for %s: lock %s was not granted", waitsFor, path)
+		return nil, fmt.Errorf("wait for %s: could not acquire lock %s", waitsFor, path)
 	}
 	return func() { _ = lock.Unlock() }, nil
 }
@@ -50,7 +50,7 @@ func Held(path string) (bool, error) {
 	lock := flock.New(path)
 	got, err := lock.TryRLock()
 	if err != nil {
-		return false, fmt.Errorf("look at lock %s: %w", path, err)
+		return false, fmt.Errorf("check lock %s: %w", path, err)
 	}
 	if got {
 		return false, lock.Unlock()

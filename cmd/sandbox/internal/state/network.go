@@ -19,11 +19,11 @@ func (r Request) runtime(spec *Spec) error {
 	switch r.Runtime {
 	case "", Simulated:
 		if r.Nodes != 0 {
-			return fmt.Errorf("%d nodes: the number of nodes is for the runtime %s; for the runtime %s set the nodes per zone", r.Nodes,
-				Containers, Simulated)
+			return fmt.Errorf("cannot set the node count (%d): --nodes requires --runtime %s; with the %s runtime, use "+
+				"--nodes-per-zone", r.Nodes, Containers, Simulated)
 		}
 		if r.DualStack {
-			return fmt.Errorf("dual-stack clusters need real pods: choose the runtime %s", Containers)
+			return fmt.Errorf("dual-stack clusters require real pods: use --runtime %s", Containers)
 		}
 		spec.Policies = r.Policies
 		return nil
@@ -35,26 +35,26 @@ func (r Request) runtime(spec *Spec) error {
 	spec.Policies, spec.DualStack = r.Policies, r.DualStack
 	var problems error
 	if r.Nodes < 0 || r.Nodes > addresses.MaxNodes {
-		problems = errors.Join(problems, fmt.Errorf("a cluster has 1 to %d real nodes, not %d", addresses.MaxNodes, r.Nodes))
+		problems = errors.Join(problems, fmt.Errorf("a cluster must have 1 to %d real nodes, got %d", addresses.MaxNodes, r.Nodes))
 	}
 	if len(r.Clusters) > addresses.MaxClusters {
-		problems = errors.Join(problems, fmt.Errorf("a sandbox of real containers has 1 to %d clusters, not %d", addresses.MaxClusters,
-			len(r.Clusters)))
+		problems = errors.Join(problems, fmt.Errorf("a sandbox with real containers must have 1 to %d clusters, got %d",
+			addresses.MaxClusters, len(r.Clusters)))
 	}
 	for i := range spec.Clusters {
 		cluster := &spec.Clusters[i]
 		cluster.NodesPerZone, cluster.PodCIDR, cluster.ServiceCIDR, cluster.NodeCIDR = 0, "", "", ""
 		for _, other := range spec.Clusters {
 			if strings.HasPrefix(cluster.Name, other.Name+"-n") {
-				problems = errors.Join(problems, fmt.Errorf("cluster %q has a name that a node of cluster %q may get: choose another one",
-					cluster.Name, other.Name))
+				problems = errors.Join(problems, fmt.Errorf("cluster name %q conflicts with the node names of cluster %q: choose a "+
+					"different name", cluster.Name, other.Name))
 			}
 		}
 	}
 	for _, asked := range r.Clusters {
 		if asked.NodesPerZone != 0 {
-			problems = errors.Join(problems, fmt.Errorf("cluster %q: nodes per zone are for the runtime %s only; set the number of nodes "+
-				"instead", asked.Name, Simulated))
+			problems = errors.Join(problems, fmt.Errorf("cluster %q: nodesPerZone requires the %s runtime; set nodes (--nodes) instead",
+				asked.Name, Simulated))
 		}
 	}
 	return problems
@@ -64,7 +64,7 @@ func (r Request) runtime(spec *Spec) error {
 // the same. claim makes the block visible to others on this machine, or says ErrNetworkInUse; it runs
 // under the lock that all sandboxes of the cache share.
 func (p Paths) AssignNetwork(ctx context.Context, dir Dir, spec *Spec, claim func(addresses.Plan) error) error {
-	unlock, err := LockFile(ctx, filepath.Join(p.Locks(), "ports.lock"), "another sandbox that chooses its addresses")
+	unlock, err := LockFile(ctx, filepath.Join(p.Locks(), "ports.lock"), "another sandbox to finish allocating IP addresses")
 	if err != nil {
 		return err
 	}
@@ -85,8 +85,8 @@ func (p Paths) AssignNetwork(ctx context.Context, dir Dir, spec *Spec, claim fun
 			return err
 		}
 	}
-	return fmt.Errorf("choose addresses for sandbox %s: all eight /18 networks of %s are in use; end another sandbox", spec.Name,
-		addresses.Range())
+	return fmt.Errorf("allocate IP addresses for sandbox %s: all eight /18 subnets of %s are in use; remove another sandbox with "+
+		"`sandbox down`", spec.Name, addresses.Range())
 }
 
 // setNetwork writes the plan's networks into the description.
@@ -121,11 +121,11 @@ func (p Paths) takenNetworks() (map[string]bool, error) {
 // CheckOutside refuses names of outside places that are no names, or taken by a cluster or its nodes.
 func (s *Spec) CheckOutside(name string) error {
 	if !validName.MatchString(name) {
-		return fmt.Errorf("place %q: use lower-case letters, digits and '-', at most 32 characters", name)
+		return fmt.Errorf("client host name %q: use lower-case letters, digits and '-', at most 32 characters", name)
 	}
 	for _, cluster := range s.Clusters {
 		if name == cluster.Name || strings.HasPrefix(name, cluster.Name+"-n") {
-			return fmt.Errorf("place %q is named as cluster %s, or as a node of it could be", name, cluster.Name)
+			return fmt.Errorf("client host name %q conflicts with cluster %s or its node names", name, cluster.Name)
 		}
 	}
 	return nil

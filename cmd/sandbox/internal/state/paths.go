@@ -51,10 +51,10 @@ func FindPaths(getenv func(string) string) (Paths, error) {
 	}
 	var err error
 	if cache, err = filepath.Abs(cache); err != nil {
-		return Paths{}, fmt.Errorf("make %s absolute: %w", cache, err)
+		return Paths{}, fmt.Errorf("resolve the absolute path of %s: %w", cache, err)
 	}
 	if sandboxes, err = filepath.Abs(sandboxes); err != nil {
-		return Paths{}, fmt.Errorf("make %s absolute: %w", sandboxes, err)
+		return Paths{}, fmt.Errorf("resolve the absolute path of %s: %w", sandboxes, err)
 	}
 	return Paths{Cache: cache, Sandboxes: sandboxes}, nil
 }

@@ -22,7 +22,7 @@ const (
 // AssignPorts chooses ports for spec and saves it, so that no two sandboxes under p have a port in
 // common, running or stopped. Sandboxes elsewhere are only avoided if they listen now.
 func (p Paths) AssignPorts(ctx context.Context, dir Dir, spec *Spec) error {
-	unlock, err := LockFile(ctx, filepath.Join(p.Locks(), "ports.lock"), "another sandbox that chooses its ports")
+	unlock, err := LockFile(ctx, filepath.Join(p.Locks(), "ports.lock"), "another sandbox to finish allocating ports")
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (p Paths) AssignPorts(ctx context.Context, dir Dir, spec *Spec) error {
 	}
 	token := make([]byte, 16)
 	if _, err := rand.Read(token); err != nil {
-		return fmt.Errorf("make a token for sandbox %s: %w", spec.Name, err)
+		return fmt.Errorf("generate a token for sandbox %s: %w", spec.Name, err)
 	}
 	spec.AdminToken = hex.EncodeToString(token)
 	return dir.Save(spec)

@@ -54,7 +54,7 @@ func ParseCluster(text string) (RequestedCluster, error) {
 	name, place, ok := strings.Cut(text, "=")
 	region, zones, hasZones := strings.Cut(place, ":")
 	if !ok || name == "" || region == "" || (hasZones && zones == "") {
-		return RequestedCluster{}, fmt.Errorf("cluster %q: write NAME=REGION or NAME=REGION:ZONE,ZONE,…, such as use1=us-east1", text)
+		return RequestedCluster{}, fmt.Errorf("cluster %q: expected NAME=REGION or NAME=REGION:ZONE,ZONE,…, such as use1=us-east1", text)
 	}
 	cluster := RequestedCluster{Name: name, Region: region}
 	if hasZones {
@@ -70,7 +70,7 @@ func (r Request) Spec(name string, zonesPerRegion, nodesPerZone int) (*Spec, err
 	spec := &Spec{Name: name, Kubernetes: r.Kubernetes, FeatureGates: r.FeatureGates}
 	var problems error
 	if len(r.Clusters) == 0 || len(r.Clusters) > maxClusters {
-		problems = errors.Join(problems, fmt.Errorf("a sandbox has 1 to %d clusters, %d were asked for", maxClusters, len(r.Clusters)))
+		problems = errors.Join(problems, fmt.Errorf("a sandbox must have 1 to %d clusters, got %d", maxClusters, len(r.Clusters)))
 	}
 	seen := map[string]bool{}
 	for i, asked := range r.Clusters {
@@ -80,7 +80,7 @@ func (r Request) Spec(name string, zonesPerRegion, nodesPerZone int) (*Spec, err
 			continue
 		}
 		if seen[cluster.Name] {
-			problems = errors.Join(problems, fmt.Errorf("cluster %q is asked for twice", cluster.Name))
+			problems = errors.Join(problems, fmt.Errorf("cluster %q is specified twice", cluster.Name))
 		}
 		seen[cluster.Name] = true
 		spec.Clusters = append(spec.Clusters, cluster)
@@ -94,18 +94,18 @@ func (r Request) Spec(name string, zonesPerRegion, nodesPerZone int) (*Spec, err
 // cluster fills in what was not asked for and checks the rest; i is its place in the address plan.
 func (c RequestedCluster) cluster(i, zonesPerRegion, nodesPerZone int) (Cluster, error) {
 	if !validName.MatchString(c.Name) || !validName.MatchString(c.Region) {
-		return Cluster{}, fmt.Errorf("cluster %q in region %q: names are lower-case letters, digits and '-', at most 32 characters", c.Name,
-			c.Region)
+		return Cluster{}, fmt.Errorf("cluster %q in region %q: names must consist of lower-case letters, digits and '-', at most 32 "+
+			"characters", c.Name, c.Region)
 	}
 	if c.NodesPerZone == 0 {
 		c.NodesPerZone = nodesPerZone
 	}
 	if c.NodesPerZone < 1 || c.NodesPerZone > maxNodesPerZone {
-		return Cluster{}, fmt.Errorf("cluster %q: a zone has 1 to %d nodes, not %d", c.Name, maxNodesPerZone, c.NodesPerZone)
+		return Cluster{}, fmt.Errorf("cluster %q: a zone must have 1 to %d nodes, got %d", c.Name, maxNodesPerZone, c.NodesPerZone)
 	}
 	if len(c.Zones) == 0 {
 		if zonesPerRegion < 1 || zonesPerRegion > maxZones {
-			return Cluster{}, fmt.Errorf("cluster %q: 1 to %d zones per region, not %d", c.Name, maxZones, zonesPerRegion)
+			return Cluster{}, fmt.Errorf("cluster %q: a region must have 1 to %d zones, got %d", c.Name, maxZones, zonesPerRegion)
 		}
 		for z := range zonesPerRegion {
 			c.Zones = append(c.Zones, fmt.Sprintf("%s-%c", c.Region, 'a'+z))
@@ -114,7 +114,7 @@ func (c RequestedCluster) cluster(i, zonesPerRegion, nodesPerZone int) (Cluster,
 	seen := map[string]bool{}
 	for _, zone := range c.Zones {
 		if len(zone) > 63 || !validZone.MatchString(zone) || seen[zone] {
-			return Cluster{}, fmt.Errorf("cluster %q: zone %q cannot be the value of a label, or is named twice", c.Name, zone)
+			return Cluster{}, fmt.Errorf("cluster %q: zone %q is not a valid label value, or is listed twice", c.Name, zone)
 		}
 		seen[zone] = true
 	}

@@ -98,7 +98,7 @@ func (s *Spec) Cluster(name string) (Cluster, error) {
 		}
 		known = append(known, cluster.Name)
 	}
-	return Cluster{}, fmt.Errorf("sandbox %s has no cluster %q; it has %v", s.Name, name, known)
+	return Cluster{}, fmt.Errorf("sandbox %s has no cluster %q; available: %v", s.Name, name, known)
 }
 
 // SameShape tells whether both describe the same clusters, whatever ports they got.
@@ -122,12 +122,11 @@ func (d Dir) Load() (*Spec, error) {
 	}
 	spec := &Spec{}
 	if err := json.Unmarshal(data, spec); err != nil {
-		return nil, fmt.Errorf("read %s: %w; `sandbox down --name %s` clears it away", d.SpecFile(), err, d.Name)
+		return nil, fmt.Errorf("read %s: %w; run `sandbox down --name %s` to remove the sandbox", d.SpecFile(), err, d.Name)
 	}
 	if spec.FormatVersion != specVersion {
-		return nil, fmt.Errorf("sandbox %s was made by another version of this program (%s has format %s, this one reads %s); end it "+
-			"with `sandbox down --name %s`",
-			d.Name, d.SpecFile(), spec.FormatVersion, specVersion, d.Name)
+		return nil, fmt.Errorf("sandbox %s was created by a different version of this program (%s has format %s, expected %s); remove "+
+			"it with `sandbox down --name %s`", d.Name, d.SpecFile(), spec.FormatVersion, specVersion, d.Name)
 	}
 	return spec, nil
 }
@@ -145,7 +144,7 @@ func (d Dir) Save(spec *Spec) error {
 // WriteFile replaces the file at path atomically, readable by its owner only.
 func WriteFile(path string, data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("make %s: %w", filepath.Dir(path), err)
+		return fmt.Errorf("create %s: %w", filepath.Dir(path), err)
 	}
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {

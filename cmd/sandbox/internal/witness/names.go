@@ -46,7 +46,7 @@ func FollowNames(
 			}
 			known[name] = addresses
 			if err := encoder.Encode(Answer{now(), name, addresses}); err != nil {
-				return fmt.Errorf("write what %s resolves to: %w", name, err)
+				return fmt.Errorf("print the addresses of %s: %w", name, err)
 			}
 		}
 		select {

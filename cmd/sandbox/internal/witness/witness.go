@@ -50,7 +50,7 @@ type Witness struct {
 // the database does wrong is in the log.
 func (w *Witness) Run(ctx context.Context) (err error) {
 	if len(w.Endpoints) == 0 {
-		return errors.New("no endpoint to write to is named")
+		return errors.New("no etcd endpoints specified: use --endpoints")
 	}
 	defer func() { err = errors.Join(err, w.close()) }()
 	security, err := w.security()
@@ -62,7 +62,7 @@ func (w *Witness) Run(ctx context.Context) (err error) {
 			Endpoints: []string{endpoint}, DialTimeout: answerTimeout, Logger: zap.NewNop(), TLS: security,
 		})
 		if err != nil {
-			return fmt.Errorf("make a client for %s: %w", endpoint, err)
+			return fmt.Errorf("create an etcd client for %s: %w", endpoint, err)
 		}
 		w.members = append(w.members, client)
 	}
@@ -88,11 +88,11 @@ func (w *Witness) security() (*tls.Config, error) {
 	file := filepath.Join(w.Certificates, "client.witness")
 	pair, err := tls.LoadX509KeyPair(file+".crt", file+".key")
 	if err != nil {
-		return nil, fmt.Errorf("read the witness's certificate: %w", err)
+		return nil, fmt.Errorf("read the witness's client certificate: %w", err)
 	}
 	trusted, err := os.ReadFile(filepath.Join(w.Certificates, "ca.crt"))
 	if err != nil {
-		return nil, fmt.Errorf("read whom the witness trusts: %w", err)
+		return nil, fmt.Errorf("read the CA certificate: %w", err)
 	}
 	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM(trusted)
@@ -156,7 +156,7 @@ func (w *Witness) find(ctx context.Context) error {
 			for _, kv := range got.Kvs {
 				n, err := strconv.Atoi(strings.TrimPrefix(string(kv.Key), prefix))
 				if err != nil {
-					return fmt.Errorf("a key that no witness wrote: %q", kv.Key)
+					return fmt.Errorf("found an unexpected key that the witness did not write: %q", kv.Key)
 				}
 				found = append(found, n)
 			}
@@ -168,7 +168,7 @@ func (w *Witness) find(ctx context.Context) error {
 			return err
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("read every key back: no member answered within %s", findTimeout)
+			return fmt.Errorf("read back all keys: no etcd member responded within %s", findTimeout)
 		}
 	}
 }
