@@ -163,44 +163,45 @@ const (
 func fileCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeTooLarge, SeverityError, "the file is larger than 1 MiB"},
-		{codeEmptyFile, SeverityError, "the file contains no document"},
-		{codeNotYAML, SeverityError, "the file is not YAML"},
+		{codeEmptyFile, SeverityError, "the file contains no YAML document"},
+		{codeNotYAML, SeverityError, "the file is not valid YAML"},
 		{codeSeveralDocuments, SeverityError, "the file contains more than one YAML document"},
-		{codeTooManyAliases, SeverityError, "the file's aliases expand to more than a topology can need"},
-		{codeMergeKey, SeverityError, "YAML merge keys (<<) are not read"},
-		{codeDuplicateKey, SeverityError, "a key is written twice in one mapping"},
-		{codeUnknownField, SeverityError, "a field that a topology does not have"},
-		{codeWrongType, SeverityError, "a value of another type than the field's"},
-		{codeMissingAPIVersion, SeverityError, "apiVersion is not written"},
-		{codeUnknownAPIVersion, SeverityError, "this version of quorate cannot read this apiVersion"},
-		{codeMissingKind, SeverityError, "kind is not written"},
+		{codeTooManyAliases, SeverityError, "the YAML aliases in the file expand to too many values"},
+		{codeMergeKey, SeverityError, "YAML merge keys (<<) are not supported"},
+		{codeDuplicateKey, SeverityError, "a key appears twice in the same mapping"},
+		{codeUnknownField, SeverityError, "a field is not part of the topology schema"},
+		{codeWrongType, SeverityError, "a value has the wrong type for its field"},
+		{codeMissingAPIVersion, SeverityError, "apiVersion is missing"},
+		{codeUnknownAPIVersion, SeverityError, "this version of quorate does not support the apiVersion"},
+		{codeMissingKind, SeverityError, "kind is missing"},
 		{codeUnknownKind, SeverityError, "kind is not Topology"},
 	}
 }
 
 func profileCodes() []CodeDoc {
 	return []CodeDoc{
-		{codeUnknownValue, SeverityError, "the field does not know this value"},
-		{codeNotSupportedYet, SeverityError, "a valid value that quorate does not support yet; it is refused, never ignored"},
-		{codeNotForProfile, SeverityError, "a field that the chosen profile does not use"},
-		{codeMissingProfile, SeverityError, "spec.profile is not written"},
-		{codeUnknownProfile, SeverityError, "no built-in profile has this name"},
-		{codeMissingBase, SeverityError, "profile generic needs spec.base, or spec.base names a directory that does not exist"},
+		{codeUnknownValue, SeverityError, "a value is not one of the field's allowed values"},
+		{codeNotSupportedYet, SeverityError, "a value is valid but not supported yet; quorate rejects it instead of ignoring it"},
+		{codeNotForProfile, SeverityError, "a field is not supported by the selected profile"},
+		{codeMissingProfile, SeverityError, "spec.profile is missing"},
+		{codeUnknownProfile, SeverityError, "spec.profile is not the name of a built-in profile"},
+		{codeMissingBase, SeverityError, "spec.base is missing with profile generic, or points to a directory that does not exist"},
 		{codeInvalidBase, SeverityError, "spec.base is not a relative path to a local directory"},
-		{CodeOverlay, SeverityError, "an overlay cannot be made or built from the profile or from the base"},
+		{CodeOverlay, SeverityError, "a kustomize overlay cannot be rendered or built from the profile or from spec.base"},
 		{
-			codeInvalidComponent, SeverityError, "an entry of components is not a kustomize component below the topology file's " +
-				"directory, or is listed twice",
+			codeInvalidComponent, SeverityError, "a components entry is not a kustomize component under the topology file's directory, " +
+				"or is listed twice",
 		},
-		{codeInvalidPatch, SeverityError, "an entry of patches is not a patch that kustomize takes, has no such file, or changes nothing"},
-		{CodeNoDataVolume, SeverityWarning, "a StatefulSet of your own manifests has no volume that outlives its pods, so a replica that " +
-			"is replaced has lost its data"},
-		{CodeSharedNodes, SeverityWarning, "replicas of a StatefulSet of your own manifests may run on one node, and be lost with it"},
-		{codeTLSRequired, SeverityError, "with a base of your own, a profile that knows its database needs tls.mode to be written"},
+		{codeInvalidPatch, SeverityError, "a patches entry is not a valid kustomize patch, points to a missing file, or changes nothing"},
+		{CodeNoDataVolume, SeverityWarning, "a StatefulSet in your own manifests has no persistent volume, so a replica loses its data " +
+			"when its pod is recreated"},
+		{CodeSharedNodes, SeverityWarning, "several replicas of a StatefulSet in your own manifests can be scheduled on the same node " +
+			"and fail together"},
+		{codeTLSRequired, SeverityError, "tls.mode is required when a database profile is used with your own manifests (spec.base)"},
 		{CodeDocumentsIgnored, SeverityWarning, "a component or patch file is in UTF-16, so only its first YAML document is read"},
 		{CodeTrustedNotCA, SeverityWarning, "a certificate in tls.alsoTrust is not a CA certificate"},
 		{CodeTrustedExpired, SeverityWarning, "a certificate in tls.alsoTrust has expired"},
 		{CodeTrustedNotYetValid, SeverityWarning, "a certificate in tls.alsoTrust is not valid yet"},
-		{codeInvalidPeer, SeverityError, "an entry of networkPolicy is neither pods of the same cluster nor a range of addresses"},
+		{codeInvalidPeer, SeverityError, "a networkPolicy entry is neither a valid selection of pods in the same cluster nor a CIDR range"},
 	}
 }

@@ -7,57 +7,60 @@ const CodeFractionalSize = "fractional-size"
 
 func settingCodes() []CodeDoc {
 	return []CodeDoc{
-		{codeMissingName, SeverityError, "a name is not written"},
+		{codeMissingName, SeverityError, "a required name is missing"},
 		{codeInvalidName, SeverityError, "a name is not a DNS label (RFC 1123; RFC 1035 for the deployment)"},
-		{codeReservedName, SeverityError, "a region or cluster name begins like one of the zone's own records (join-, ns, _)"},
-		{codeNameCollision, SeverityError, "a region and a cluster share a name, and so a DNS name"},
+		{codeReservedName, SeverityError, "a region or cluster name starts with a prefix that is reserved for quorate's own DNS records " +
+			"(join-, ns, _)"},
+		{codeNameCollision, SeverityError, "a region and a cluster have the same name, so their DNS names would collide"},
 		{codeNameTooLong, SeverityError, "a StatefulSet, pod or replica name is longer than Kubernetes or DNS allows"},
-		{codeInvalidNamespace, SeverityError, "a namespace is not a DNS label"},
-		{codeReservedNamespace, SeverityError, "a namespace begins with kube-, which Kubernetes reserves for itself"},
-		{codeMissingImage, SeverityError, "an image is missing: spec.image, or one of the images of the name server in the clusters"},
-		{codeInvalidImage, SeverityError, "a value is not an image reference"},
-		{codeImageNotPinned, SeverityWarning, "an image has no tag, or the tag latest: which version runs would depend on when it was " +
-			"pulled"},
-		{codeMissingStorageSize, SeverityError, "the profile needs storage.size"},
-		{codeMissingStorageClass, SeverityError, "the profile needs storage.className: a cluster's default class may change or differ"},
-		{codeInvalidPriorityClass, SeverityError, "priorityClassName is not a DNS name"},
-		{codeInvalidStorageClass, SeverityError, "storage.className is not a DNS name"},
-		{codeInvalidQuantity, SeverityError, "a value is not a Kubernetes quantity above zero, or its unit cannot be meant, such as " +
-			"512m (half a byte) of memory"},
+		{codeInvalidNamespace, SeverityError, "a namespace name is not a DNS label"},
+		{codeReservedNamespace, SeverityError, "a namespace name starts with kube-, which is reserved for Kubernetes system namespaces"},
+		{codeMissingImage, SeverityError, "a required image is missing: spec.image, or an image of the in-cluster DNS server"},
+		{codeInvalidImage, SeverityError, "a value is not a valid image reference"},
+		{codeImageNotPinned, SeverityWarning, "an image has no tag or uses the tag latest, so the version that runs depends on when the " +
+			"image is pulled"},
+		{codeMissingStorageSize, SeverityError, "storage.size is missing, and the profile requires it"},
+		{codeMissingStorageClass, SeverityError, "storage.className is missing; the profile requires it because the default " +
+			"StorageClass can change or differ between clusters"},
+		{codeInvalidPriorityClass, SeverityError, "priorityClassName is not a valid PriorityClass name"},
+		{codeInvalidStorageClass, SeverityError, "storage.className is not a valid StorageClass name"},
+		{codeInvalidQuantity, SeverityError, "a value is not a positive Kubernetes quantity, or has an implausible unit, such as 512m " +
+			"(half a byte) of memory"},
 		{CodeFractionalSize, SeverityWarning, "a volume size or dataQuota is not a whole number of bytes, such as 1.6Ti; a plan that " +
 			"introduces it is refused"},
-		{codeQuotaOverVolume, SeverityError, "dataQuota is larger than the volumes of some cluster"},
-		{codeQuotaFillsVolume, SeverityWarning, "with as much data as dataQuota allows, a volume has no room for the database's other " +
+		{codeQuotaOverVolume, SeverityError, "dataQuota is larger than the volume size in at least one cluster"},
+		{codeQuotaFillsVolume, SeverityWarning, "when the data reaches dataQuota, the volume has no space left for the database's other " +
 			"files"},
-		{codeLargeQuota, SeverityWarning, "dataQuota is larger than the database's vendor suggests"},
-		{codeMissingRequests, SeverityWarning, "the database requests no cpu or no memory, so nothing is reserved for it"},
-		{codeRequestsOverLimits, SeverityError, "a request is larger than its limit"},
-		{codeMissingDNSZone, SeverityError, "dns.zone is needed and not written"},
-		{codeInvalidDNSZone, SeverityError, "dns.zone is not a DNS name in lower case without a final dot, or would hide the names of " +
-			"all Services of a cluster"},
-		{codeZoneInClusterNames, SeverityWarning, "dns.zone is in the domain of a cluster, which answers for that itself"},
-		{codeInvalidTTL, SeverityError, "dns.ttl is not a duration of whole seconds from 1s to 1h"},
-		{codeInvalidPublisher, SeverityError, "an entry of dns.publish has no publisher, several, or one twice, or lacks a field that " +
-			"it needs"},
-		{codeInvalidKey, SeverityError, "a TSIG key of rfc2136 has no name, no source or two of them, or one that is not valid"},
-		{codeRefusedAlgorithm, SeverityError, "hmac-md5 no longer protects anything (RFC 8945 section 6)"},
-		{codeWeakAlgorithm, SeverityWarning, "hmac-sha1 is no longer recommended (RFC 8945 section 6)"},
-		{codePublisherZone, SeverityError, "rfc2136.zone is not dns.zone or a parent of it"},
-		{codeInvalidReverseZone, SeverityError, "a reverse zone is not in in-addr.arpa or ip6.arpa, is a classless one, or is listed " +
+		{codeLargeQuota, SeverityWarning, "dataQuota is larger than the maximum that the database vendor recommends"},
+		{codeMissingRequests, SeverityWarning, "the database has no cpu request or no memory request, so that resource is not reserved " +
+			"for it"},
+		{codeRequestsOverLimits, SeverityError, "a resource request is larger than its limit"},
+		{codeMissingDNSZone, SeverityError, "dns.zone is required but missing"},
+		{codeInvalidDNSZone, SeverityError, "dns.zone is not a lower-case DNS name without a trailing dot, or would shadow the DNS " +
+			"names of all Services in a cluster"},
+		{codeZoneInClusterNames, SeverityWarning, "dns.zone is inside a cluster domain, for which the cluster's own DNS is authoritative"},
+		{codeInvalidTTL, SeverityError, "dns.ttl is not a whole number of seconds from 1s to 1h"},
+		{codeInvalidPublisher, SeverityError, "a dns.publish entry has no publisher or more than one, duplicates another entry, or " +
+			"lacks a required field"},
+		{codeInvalidKey, SeverityError, "an rfc2136 TSIG key has a missing or invalid name, or does not have exactly one valid source " +
+			"for its secret"},
+		{codeRefusedAlgorithm, SeverityError, "the TSIG algorithm hmac-md5 is insecure and not allowed (RFC 8945 section 6)"},
+		{codeWeakAlgorithm, SeverityWarning, "the TSIG algorithm hmac-sha1 is no longer recommended (RFC 8945 section 6)"},
+		{codePublisherZone, SeverityError, "rfc2136.zone is neither dns.zone nor one of its parent zones"},
+		{codeInvalidReverseZone, SeverityError, "a reverse DNS zone is not under in-addr.arpa or ip6.arpa, is classless, or is listed " +
 			"twice"},
-		{codeInvalidAddress, SeverityError, "an address is not host:port"},
-		{codeInvalidIP, SeverityError, "a DNS server is not an IP address"},
-		{codeDuplicateDNSEntry, SeverityError, "a DNS server is listed twice"},
-		{codeMissingDNSServer, SeverityError, "the name server runs in the clusters, and a cluster gives no address for it"},
-		{codeSeveralDNSServers, SeverityError, "the name server runs in the clusters, and a cluster gives it two addresses of " +
-			"one IP family"},
-		{codeMissingPodCIDRs, SeverityError, "the name server runs in the clusters, and a cluster does not say which addresses its " +
-			"pods have"},
-		{codeInvalidCIDR, SeverityError, "a range of addresses is not valid; the form is 10.1.0.0/16"},
-		{codeOverlappingPodCIDRs, SeverityError, "two ranges of pods' addresses overlap, which a flat network cannot route"},
-		{codeDNSServerInPodCIDR, SeverityError, "a cluster's DNS server has an address from the range of its pods, which a Service " +
-			"never has"},
-		{codeUnknownResource, SeverityError, "a request or limit of something that Kubernetes does not have"},
+		{codeInvalidAddress, SeverityError, "an address is not in host:port format"},
+		{codeInvalidIP, SeverityError, "a dnsServers entry is not an IP address"},
+		{codeDuplicateDNSEntry, SeverityError, "a dnsServers entry is listed twice"},
+		{codeMissingDNSServer, SeverityError, "the in-cluster DNS server is enabled, but a cluster has no dnsServers address for it"},
+		{codeSeveralDNSServers, SeverityError, "the in-cluster DNS server is enabled, and a cluster has two dnsServers addresses of the " +
+			"same IP family"},
+		{codeMissingPodCIDRs, SeverityError, "a cluster has no podCIDRs, which the in-cluster DNS server and networkPolicy require"},
+		{codeInvalidCIDR, SeverityError, "a value is not a valid CIDR range, such as 10.1.0.0/16"},
+		{codeOverlappingPodCIDRs, SeverityError, "two pod CIDR ranges overlap, which a flat network cannot route"},
+		{codeDNSServerInPodCIDR, SeverityError, "a dnsServers address is in the cluster's pod CIDR range, so it cannot be a Service " +
+			"ClusterIP"},
+		{codeUnknownResource, SeverityError, "a request or limit names a resource that Kubernetes does not define"},
 		{codeInvalidAPIServer, SeverityError, "apiServer is not an https URL with only a host and a port"},
 	}
 }
@@ -65,15 +68,16 @@ func settingCodes() []CodeDoc {
 // runCodes are about the order and the pace of runs.
 func runCodes() []CodeDoc {
 	return []CodeDoc{
-		{codeInvalidDuration, SeverityError, "a value is not a Go duration in its range"},
-		{codeInvalidMaxUnavailable, SeverityError, "rollout.maxUnavailable is below one"},
-		{codeInvalidCanary, SeverityError, "rollout.canary.replicas is negative or more than there are replicas"},
-		{codeInvalidWindow, SeverityError, "an entry of rollout.windows has a time of day or a time zone that does not exist"},
-		{codeLocalTimeZone, SeverityWarning, "an entry of rollout.windows has time zone Local, which depends on the machine"},
-		{codeInvalidCommand, SeverityError, "rollout.backupCommand names no program"},
-		{codeOrderUnknownRegion, SeverityError, "rollout.order or rollout.approve names a region that is not declared"},
-		{codeOrderRepeatsRegion, SeverityError, "rollout.order names a region twice"},
-		{codeOrderMissesRegion, SeverityError, "rollout.order leaves a region out"},
+		{codeInvalidDuration, SeverityError, "a value is not a Go duration, or is outside the allowed range"},
+		{codeInvalidMaxUnavailable, SeverityError, "rollout.maxUnavailable is less than 1"},
+		{codeInvalidCanary, SeverityError, "rollout.canary.replicas is negative or exceeds the total number of replicas"},
+		{codeInvalidWindow, SeverityError, "a rollout.windows entry has an invalid time of day or an unknown time zone"},
+		{codeLocalTimeZone, SeverityWarning, "a rollout.windows entry uses the time zone Local, which depends on the machine that runs " +
+			"quorate"},
+		{codeInvalidCommand, SeverityError, "rollout.backupCommand does not specify a program"},
+		{codeOrderUnknownRegion, SeverityError, "rollout.order or rollout.approve lists a region that is not in the topology"},
+		{codeOrderRepeatsRegion, SeverityError, "rollout.order lists a region twice"},
+		{codeOrderMissesRegion, SeverityError, "rollout.order omits a region"},
 	}
 }
 
@@ -81,41 +85,45 @@ func layoutCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeNoRegions, SeverityError, "the topology has no regions"},
 		{codeNoClusters, SeverityError, "a region has no clusters"},
-		{codeTwoRegions, SeverityNote, "with two regions the loss of one leaves no majority for the lock of runs"},
-		{codeDuplicateRegion, SeverityError, "two regions have one name"},
-		{codeDuplicateCluster, SeverityError, "two clusters have one name"},
-		{codeDuplicateTarget, SeverityError, "two clusters share a kubeconfig context and a namespace"},
-		{codeDuplicateContext, SeverityWarning, "two clusters of one region are the same Kubernetes cluster, in two namespaces: their " +
-			"replicas may share nodes"},
-		{codeContextInTwoRegions, SeverityError, "a kubeconfig context is used in two regions, so both would be lost together"},
-		{codeMissingReplicas, SeverityError, "a cluster has neither replicas nor pools"},
-		{codeInvalidReplicas, SeverityError, "a number of replicas is negative or more than 1000"},
-		{codeReplicasAndPools, SeverityError, "a cluster has both replicas and pools"},
-		{codeNoReplicas, SeverityError, "the whole topology has no replica"},
+		{codeTwoRegions, SeverityNote, "with two regions, losing either one leaves no majority for the deployment lock"},
+		{codeDuplicateRegion, SeverityError, "two regions have the same name"},
+		{codeDuplicateCluster, SeverityError, "two clusters have the same name"},
+		{codeDuplicateTarget, SeverityError, "two clusters use the same kubeconfig context and namespace"},
+		{codeDuplicateContext, SeverityWarning, "two clusters in a region are different namespaces of the same Kubernetes cluster, so " +
+			"their replicas may share nodes"},
+		{codeContextInTwoRegions, SeverityError, "the same kubeconfig context is used in two regions, so both regions would fail together"},
+		{codeMissingReplicas, SeverityError, "a cluster sets neither replicas nor pools"},
+		{codeInvalidReplicas, SeverityError, "a replica count is negative or greater than 1000"},
+		{codeReplicasAndPools, SeverityError, "a cluster sets both replicas and pools"},
+		{codeNoReplicas, SeverityError, "the topology has no replicas"},
 		{codeTooManyClusters, SeverityError, fmt.Sprintf("the topology has more than %d clusters", maxClusters)},
-		{codeTooManyReplicas, SeverityError, fmt.Sprintf("the whole topology has more than %d replicas", maxTotalReplicas)},
-		{codeInvalidZone, SeverityError, "a zone is empty or not a valid Kubernetes label value, or cannot be part of a StatefulSet's " +
-			"name that needs it"},
-		{codeDuplicateZone, SeverityError, "a cluster lists a zone twice"},
-		{codeZoneInTwoRegions, SeverityError, "a zone is listed in two regions, and is named after the other one"},
-		{codeZonesNotDeclared, SeverityWarning, "a cluster lists no zones, so its region counts as one zone"},
-		{codeZonesRequired, SeverityError, "a cluster lists no zones, but each zone needs a StatefulSet of its own"},
+		{codeTooManyReplicas, SeverityError, fmt.Sprintf("the topology has more than %d replicas in total", maxTotalReplicas)},
+		{codeInvalidZone, SeverityError, "an availability zone is empty, is not a valid Kubernetes label value, or cannot be used in " +
+			"the name of its StatefulSet"},
+		{codeDuplicateZone, SeverityError, "a cluster lists an availability zone twice"},
+		{codeZoneInTwoRegions, SeverityError, "an availability zone is listed in two regions, and its name shows that it belongs to the " +
+			"other region"},
+		{codeZonesNotDeclared, SeverityWarning, "a cluster lists no availability zones, so its whole region counts as one zone"},
+		{codeZonesRequired, SeverityError, "a cluster lists no availability zones, but locality.zone requires one StatefulSet per zone"},
 	}
 }
 
 func promiseCodes() []CodeDoc {
 	return []CodeDoc{
-		{codeModelRequired, SeverityError, "survive.failure promises something, but survive.model does not say how the database survives"},
-		{codeModelMismatch, SeverityError, "survive.model is not the model of the profile"},
-		{codeInvalidVoters, SeverityError, "survive.voters is below one, or is even with model ranges"},
-		{codeVotersMismatch, SeverityError, "survive.voters is not the number of replicas, though every replica votes in the quorum group"},
-		{codeVotersOverReplicas, SeverityError, "a range has more voters than there are replicas"},
-		{codeEvenVoters, SeverityWarning, "a quorum group of an even size survives no more losses than one with a member fewer"},
-		{codePromiseNotKept, SeverityError, "the layout cannot keep survive.failure"},
-		{codeUpdatePromiseNotKept, SeverityError, "the layout cannot keep survive.whileUpdating with maxUnavailable replicas down"},
-		{codeMaxUnavailableQuorum, SeverityError, "with maxUnavailable replicas down the quorum is already lost"},
-		{codeUpdatesStopService, SeverityWarning, "the quorum is lost while one replica restarts, so every update would be refused"},
-		{codePromiseComputed, SeverityNote, "a promise that was not written; quorate has computed it from the layout"},
-		{codeNothingPromised, SeverityNote, "no model is set, so no failure is promised"},
+		{codeModelRequired, SeverityError, "a survival goal is set, but survive.model is not, so fault tolerance cannot be computed"},
+		{codeModelMismatch, SeverityError, "survive.model differs from the profile's model"},
+		{codeInvalidVoters, SeverityError, "survive.voters is less than 1, or is an even number with model ranges"},
+		{codeVotersMismatch, SeverityError, "survive.voters differs from the number of replicas, although every replica votes with " +
+			"model quorum-group"},
+		{codeVotersOverReplicas, SeverityError, "survive.voters exceeds the total number of replicas"},
+		{codeEvenVoters, SeverityWarning, "the quorum group has an even number of members, which tolerates no more failures than one " +
+			"member fewer"},
+		{codePromiseNotKept, SeverityError, "the layout does not meet the survival goal in survive.failure"},
+		{codeUpdatePromiseNotKept, SeverityError, "the layout does not meet the survival goal in survive.whileUpdating with " +
+			"maxUnavailable replicas down"},
+		{codeMaxUnavailableQuorum, SeverityError, "the database loses quorum with maxUnavailable replicas down"},
+		{codeUpdatesStopService, SeverityWarning, "the database loses quorum when one replica restarts, so every update would be refused"},
+		{codePromiseComputed, SeverityNote, "a survival goal is not set, so quorate computed it from the layout"},
+		{codeNothingPromised, SeverityNote, "survive.model is not set, so no survival goal is enforced"},
 	}
 }

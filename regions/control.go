@@ -32,7 +32,7 @@ func (c Control) IsZero() bool { return c.Pause == nil && len(c.Approved) == 0 }
 func (p Pause) Reason() string {
 	reason := fmt.Sprintf("%s paused all runs at %s", p.By, p.At.UTC().Format(time.RFC3339))
 	if p.Over != "" {
-		reason += "; that it is over was heard in " + p.Over + " alone, and most clusters must hear it"
+		reason += "; the resume is recorded only in " + p.Over + ", but must be recorded in a majority of clusters"
 	}
 	return reason
 }

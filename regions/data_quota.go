@@ -36,7 +36,7 @@ func (c workloadCheck) dataQuota() {
 		return
 	}
 	if rules.Flag == "" {
-		c.errorf(dataQuotaPath, codeNotForProfile, "remove dataQuota", "with profile %s, quorate sets no limit for the data", s.Profile)
+		c.errorf(dataQuotaPath, codeNotForProfile, "remove dataQuota", "profile %s does not support dataQuota", s.Profile)
 		return
 	}
 	if _, valid := c.quantity(dataQuotaPath, s.DataQuota); !valid {
@@ -47,14 +47,13 @@ func (c workloadCheck) dataQuota() {
 		return
 	}
 	if Bytes(s.DataQuota) <= 0 {
-		c.errorf(dataQuotaPath, codeInvalidQuantity, "write a size such as "+rules.Default, "%q is too large to count",
-			shorten(s.DataQuota))
+		c.errorf(dataQuotaPath, codeInvalidQuantity, "use a size such as "+rules.Default, "%q is too large", shorten(s.DataQuota))
 		return
 	}
 	c.wholeBytes(dataQuotaPath, s.DataQuota)
 	if Bytes(s.DataQuota) > Bytes(rules.Suggested) {
-		c.warnf(dataQuotaPath, codeLargeQuota, "try first how long a replica takes to start and to be copied with that much data",
-			"dataQuota %s is more than the %s that %s suggests at most", s.DataQuota, rules.Suggested, s.Profile)
+		c.warnf(dataQuotaPath, codeLargeQuota, "first test how long a replica takes to start and to resync with that much data",
+			"dataQuota %s exceeds the maximum of %s that %s recommends", s.DataQuota, rules.Suggested, s.Profile)
 	}
 	c.quotaFits(rules)
 }
@@ -69,14 +68,15 @@ func (c workloadCheck) quotaFits(rules profiles.DataQuota) {
 	})
 	written := c.t.Spec.DataQuota
 	quota := Bytes(written)
-	hint := "write a storage.size of at least " + SizeText(rules.Copies*quota+Bytes(rules.Beside)) + ", or a smaller dataQuota"
+	hint := "set storage.size to at least " + SizeText(rules.Copies*quota+Bytes(rules.Beside)) + ", or lower dataQuota"
 	switch {
 	case size == "": // reported already
 	case quota > Bytes(size):
-		c.errorf(dataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s is more than the volumes of cluster %s hold, which is %s", written,
+		c.errorf(dataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s exceeds the volume size in cluster %s (%s)", written,
 			shorten(where), size)
 	case quota > (Bytes(size)-Bytes(rules.Beside))/rules.Copies:
-		c.warnf(dataQuotaPath, codeQuotaFillsVolume, hint, "dataQuota %s leaves too little of the %s in cluster %s: at times a volume "+
-			"holds %d copies of the data, and %s of other files", written, size, shorten(where), rules.Copies, rules.Beside)
+		c.warnf(dataQuotaPath, codeQuotaFillsVolume, hint, "dataQuota %s leaves too little free space on the %s volumes in cluster %s: "+
+			"a volume can temporarily hold %d copies of the data plus %s of other files", written, size, shorten(where), rules.Copies,
+			rules.Beside)
 	}
 }

@@ -36,9 +36,9 @@ func exampleImage() string {
 // imageHint says how to write the image of a profile's database.
 func imageHint(database profiles.Facts) string {
 	if name, _, ok := strings.Cut(database.Topology.Image, ":"); ok {
-		return "write image: " + name + ":<version>"
+		return "set image: " + name + ":<version>"
 	}
-	return "write image: with your registry, name and version of " + database.Name
+	return "set image to the registry, name and version of your " + database.Name + " image"
 }
 
 // votersFor returns the number of voters that a promise needs by default, if there are total replicas.

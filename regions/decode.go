@@ -60,8 +60,8 @@ func (d *decoder) tooManyAliases(n *yaml.Node) bool {
 	d.aliased++
 	if d.aliased > maxAliased {
 		d.refused = true
-		d.errorAt(place{line: n.Line, column: n.Column}, "", codeTooManyAliases, "write the values out",
-			"the aliases of this file stand for more than %d values, too many to read", maxAliased)
+		d.errorAt(place{line: n.Line, column: n.Column}, "", codeTooManyAliases, "replace the aliases with their values",
+			"the YAML aliases in this file expand to more than %d values, which exceeds the limit", maxAliased)
 	}
 	return d.refused
 }
@@ -113,12 +113,13 @@ func (d *decoder) eachKey(n *yaml.Node, path, want string, visit func(key string
 		at := field(path, key.Value)
 		switch first, twice := seen[key.Value]; {
 		case key.Kind != yaml.ScalarNode:
-			d.errorAt(where, path, codeWrongType, "write keys as plain words", "%s has a key that is not a plain word", subject(path))
+			d.errorAt(where, path, codeWrongType, "use plain strings as keys", "%s has a key that is not a plain string", subject(path))
 		case key.ShortTag() == "!!merge":
-			d.errorAt(where, path, codeMergeKey, "write the fields themselves, or use an alias for the whole value",
-				"quorate does not read merge keys (<<)")
+			d.errorAt(where, path, codeMergeKey, "list the fields explicitly, or use an alias for the whole value",
+				"YAML merge keys (<<) are not supported")
 		case twice:
-			d.errorAt(where, at, codeDuplicateKey, "keep one of the two", "%q is already written on line %d", shorten(key.Value), first)
+			d.errorAt(where, at, codeDuplicateKey, "remove one of the two", "duplicate key %q: already defined on line %d",
+				shorten(key.Value), first)
 		default:
 			seen[key.Value] = key.Line
 			d.places[at] = where
@@ -154,7 +155,7 @@ func (d *decoder) scalar(n *yaml.Node, into reflect.Value, path string) {
 	case reflect.Int:
 		var number int64
 		if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!int" || n.Decode(&number) != nil || into.OverflowInt(number) {
-			d.wrongType(n, path, "a whole number")
+			d.wrongType(n, path, "an integer")
 			return
 		}
 		into.SetInt(number)
@@ -165,18 +166,18 @@ func (d *decoder) scalar(n *yaml.Node, into reflect.Value, path string) {
 
 // wrongType records that the node has the wrong type for its path.
 func (d *decoder) wrongType(n *yaml.Node, path, want string) {
-	hint := "write " + want
+	hint := "use " + want
 	switch {
 	case path == "":
 		hint = topologyHint
 	case n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode:
-		hint = "{{ … }} is a template" + fillIn
+		hint = "{{ … }} is a template expression" + fillIn
 	case n.Kind != yaml.ScalarNode && strings.HasSuffix(path, ".patch"):
-		hint = "write patch: |- and the same lines below it, indented: kustomize takes a patch as text"
+		hint = "use patch: |- with the same lines indented below it: kustomize expects the patch as a string"
 	case n.Kind == yaml.ScalarNode && isDuration(path):
 		hint = DurationHint(n.Value)
 	case n.Kind == yaml.ScalarNode && want == "text" && numberAs(path) == "number":
-		hint = "write it in plain digits, such as 2 or 0.5, or with a unit, such as 500m or 16Gi"
+		hint = "use a plain decimal number, such as 2 or 0.5, or add a unit, such as 500m or 16Gi"
 	case n.Kind == yaml.ScalarNode && want == "text":
 		hint = "quote it: " + strconv.Quote(n.Value)
 	}
@@ -209,11 +210,11 @@ func describe(n *yaml.Node) string {
 	case n.ShortTag() == "!!int", n.ShortTag() == "!!float":
 		return describeNumber(n)
 	case n.ShortTag() == "!!bool":
-		return "the truth value " + shorten(n.Value)
+		return "the boolean " + shorten(n.Value)
 	case n.ShortTag() == "!!timestamp":
 		return "the date " + shorten(n.Value)
 	case n.ShortTag() == "!!str":
-		return "the text " + strconv.Quote(shorten(n.Value))
+		return "the string " + strconv.Quote(shorten(n.Value))
 	}
 	return "a value of type " + n.ShortTag()
 }

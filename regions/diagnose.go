@@ -144,7 +144,7 @@ func (c invisibleCharacter) explain() SyntaxError {
 	case c.r == '\ufeff':
 		name = "a byte order mark"
 	case c.r == '\x1b':
-		name, fix = "a terminal escape sequence", "save the file again without colors"
+		name, fix = "a terminal escape sequence", "save the file again without colours"
 	case unicode.IsControl(c.r):
 		name = "a control character"
 	}

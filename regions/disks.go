@@ -58,18 +58,18 @@ func SlowDisk(disk string, size int64) (why, faster string) {
 	)
 	switch kind, _, _ := strings.Cut(strings.ToLower(disk), "_"); {
 	case kind == "pd-standard":
-		return "pd-standard disks are magnetic", google
+		return "pd-standard volumes are hard disks (HDD)", google
 	case kind == "gp2" && size < 1<<40:
 		// Its 3 operations a second for each GiB reach the 3,000 of a burst at 1 TiB (AWS, "Amazon EBS volume types").
-		return "gp2 volumes under 1 TiB are fast only while their burst credits last", amazon
+		return "gp2 volumes under 1 TiB are only fast until their burst credits run out", amazon
 	case kind == "st1", kind == "sc1", disk == awsMagnetic:
-		return disk + " disks are magnetic", amazon
+		return disk + " volumes are hard disks (HDD)", amazon
 	case kind == "standard":
-		return disk + " disks are magnetic", azure
+		return disk + " volumes are hard disks (HDD)", azure
 	case kind == "standardssd":
-		return disk + " disks are made for light use", azure
+		return disk + " disks are designed for light workloads", azure
 	case disk == fileShare:
-		return "it makes file shares, not disks", "disks of its own, not shared files"
+		return "it provisions file shares, not block storage", "block storage instead of file shares"
 	}
 	return "", ""
 }

@@ -16,7 +16,7 @@ const maxFileSize = 1 << 20
 func document(data []byte, file string, f *findings) *yaml.Node {
 	if len(data) > maxFileSize {
 		f.errorAt(place{line: 1}, "", codeTooLarge, "check that this is the topology file",
-			"%s has %d bytes; quorate reads at most %d", name(file), len(data), maxFileSize)
+			"%s is %d bytes; the limit is %d", name(file), len(data), maxFileSize)
 		return nil
 	}
 	data = InUTF8(data)
@@ -24,7 +24,7 @@ func document(data []byte, file string, f *findings) *yaml.Node {
 	var doc yaml.Node
 	switch err := decoder.Decode(&doc); {
 	case errors.Is(err, io.EOF), err == nil && isNull(root(&doc)):
-		f.errorAt(place{line: 1}, "", codeEmptyFile, "begin with apiVersion: "+APIVersion+" and kind: "+Kind,
+		f.errorAt(place{line: 1}, "", codeEmptyFile, "start the file with apiVersion: "+APIVersion+" and kind: "+Kind,
 			"%s does not contain a topology", name(file))
 		return nil
 	case err != nil:
@@ -38,7 +38,8 @@ func document(data []byte, file string, f *findings) *yaml.Node {
 		return nil
 	case err == nil:
 		f.errorAt(place{line: max(1, next.Line)}, "", codeSeveralDocuments,
-			"a file can have only one topology; remove the --- and everything after it", "%s contains a second YAML document", name(file))
+			"a file can contain only one topology; remove the --- and everything after it", "%s contains a second YAML document",
+			name(file))
 		return nil
 	case !errors.Is(err, io.EOF):
 		f.syntax(err, data, file)

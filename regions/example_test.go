@@ -18,6 +18,6 @@ func ExampleLayout_WorstExposure() {
 	fmt.Println("at rest:", layout.WorstExposure(0))
 	fmt.Println("one down:", layout.WorstExposure(1))
 	// Output:
-	// at rest: a region can fail safely (slack 2)
-	// one down: a zone can fail safely, not a region (slack 1)
+	// at rest: tolerates the loss of one region (quorum margin 2)
+	// one down: tolerates the loss of one zone, but not a region (quorum margin 1)
 }

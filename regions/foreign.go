@@ -7,7 +7,7 @@ import (
 )
 
 // topologyHint is the advice about a file that is not a topology.
-const topologyHint = "check that this is your topology file; one begins with apiVersion: " + APIVersion + " and kind: " + Kind
+const topologyHint = "check that this is your topology file; a topology starts with apiVersion: " + APIVersion + " and kind: " + Kind
 
 // header is what a document says about itself; empty: nothing.
 type header struct {

@@ -90,9 +90,9 @@ func LostDisk(state ClusterState, id ReplicaID) string {
 		switch {
 		case !ClaimOf(state, c, id):
 		case c.Lost():
-			return "the volume of claim " + InLine(c.Name) + " is lost"
+			return "the PV of PVC " + InLine(c.Name) + " is lost"
 		case c.NodeGone != "":
-			return "the volume of claim " + InLine(c.Name) + " is tied to node " + InLine(c.NodeGone) + ", which is gone"
+			return "the PV of PVC " + InLine(c.Name) + " is pinned to node " + InLine(c.NodeGone) + ", which no longer exists"
 		}
 	}
 	return ""

@@ -21,7 +21,8 @@ type kept struct {
 type laterFormat struct{ what, version string }
 
 func (e laterFormat) Error() string {
-	return fmt.Sprintf("the %s on record have format version %q, and this quorate reads 1.x: use a newer one", e.what, e.version)
+	return fmt.Sprintf("the recorded %s have format version %q, but this version of quorate only reads 1.x: upgrade quorate", e.what,
+		e.version)
 }
 
 // openKept reads a document. Empty text gives an empty document, and so does an error, so that the list can be started again.
@@ -45,7 +46,7 @@ func openKept(text, what string) (kept, error) {
 		err = json.Unmarshal(k.members[what], &k.entries)
 	}
 	if err != nil {
-		return empty(), fmt.Errorf("the %s on record are damaged: %w", what, err)
+		return empty(), fmt.Errorf("the recorded %s are corrupt: %w", what, err)
 	}
 	return k, nil
 }

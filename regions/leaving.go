@@ -129,7 +129,7 @@ func (l Leaver) renamed(t *Topology, states []ClusterState) bool {
 // That something there belongs to the deployment is for the cluster itself to say.
 func (l Leaver) Disowns(state ClusterState) string {
 	if state.UID != l.UID {
-		return fmt.Sprintf("context %q reaches a cluster with UID %s, and the one on record has %s", InLine(l.Cluster.Context),
+		return fmt.Sprintf("context %q points to a different cluster (UID %s; the recorded UID is %s)", InLine(l.Cluster.Context),
 			InLine(state.UID), InLine(l.UID))
 	}
 	if state.Empty() {
@@ -140,7 +140,7 @@ func (l Leaver) Disowns(state ClusterState) string {
 			return ""
 		}
 	}
-	return fmt.Sprintf("no record in its namespace %s says that what is there belongs to the clusters of the topology",
+	return fmt.Sprintf("namespace %s has no state ConfigMap that shows that its objects belong to this deployment",
 		InLine(l.Cluster.Namespace))
 }
 

@@ -198,12 +198,14 @@ func TestLiveLayoutOfDroppedCluster(t *testing.T) {
 // TestLiveLayoutDiffersFromDeclared shows why the live layout matters: two replicas are in one zone.
 func TestLiveLayoutDiffersFromDeclared(t *testing.T) {
 	topology, state := liveBank(t)
-	if got := DeclaredLayout(topology).WorstExposure(1).String(); got != "a zone can fail safely, not a region (slack 1)" {
+	if got := DeclaredLayout(topology).WorstExposure(1).String(); got != "tolerates the loss of one zone, but not a region (quorum "+
+		"margin 1)" {
 		t.Errorf("declared: %s", got)
 	}
 	state.Pods[1].Zone = "us-east1-c"
 	state.Pods[0].Zone = "us-east1-c"
-	if got := LiveLayout(topology, []ClusterState{state}).WorstExposure(1).String(); got != "a node can fail safely, not a zone (slack 1)" {
+	if got := LiveLayout(topology, []ClusterState{state}).WorstExposure(1).String(); got != "tolerates the loss of one node, but not a "+
+		"zone (quorum margin 1)" {
 		t.Errorf("live: %s", got)
 	}
 }

@@ -100,13 +100,13 @@ const DueNever = "never issued"
 func (a *NameServerState) Missing() string {
 	switch {
 	case a == nil || !a.Exists:
-		return "its Deployment does not exist"
+		return "the Deployment does not exist"
 	case !a.Seen:
-		return "it does not run its newest template yet"
+		return "the Deployment has not started rolling out its latest pod template"
 	case a.Updated < a.Wanted:
-		return fmt.Sprintf("%d of %d replicas are at its newest template", a.Updated, a.Wanted)
+		return fmt.Sprintf("%d of %d replicas are updated", a.Updated, a.Wanted)
 	case a.Total > a.Wanted:
-		return "replicas of its former template still exist"
+		return "old replicas are pending termination"
 	case a.Ready < a.Wanted:
 		return fmt.Sprintf("%d of %d replicas are ready", a.Ready, a.Wanted)
 	}

@@ -59,5 +59,5 @@ func describeNumber(n *yaml.Node) string {
 	if read == n.Value {
 		return written
 	}
-	return fmt.Sprintf("%s, which YAML reads as %s", written, read)
+	return fmt.Sprintf("%s, which YAML parses as %s", written, read)
 }

@@ -29,26 +29,28 @@ func (p Patch) check(text string) (problem, hint string) {
 		err := decoder.Decode(&doc)
 		switch {
 		case errors.Is(err, io.EOF) && n == 0:
-			return "the patch is empty", "write what it should change"
+			return "the patch is empty", "add the changes that the patch should make"
 		case errors.Is(err, io.EOF):
 			return "", ""
 		case err != nil:
-			return "the patch is not YAML: " + withoutAlias(strings.TrimPrefix(err.Error(), "yaml: ")),
-				"lines count from the first one of the patch; check the indentation there"
+			return "the patch is not valid YAML: " + withoutAlias(strings.TrimPrefix(err.Error(), "yaml: ")),
+				"check the indentation; line numbers are relative to the start of the patch"
 		case n > 0 && p.Target != nil:
-			return "a patch with a target has only one document", "write one patch for each, or remove the target"
+			return "a patch with a target must contain only one YAML document", "use a separate patch for each document, or remove the " +
+				"target"
 		}
 		switch top := root(&doc); top.Kind {
 		case yaml.SequenceNode:
 			if problem, hint = p.operations(top); problem == "" && strings.HasPrefix(strings.TrimSpace(text), "[") &&
 				!json.Valid([]byte(text)) {
-				problem, hint = "the patch begins with [, so kustomize reads it as JSON, and it is not",
-					"begin each operation with a hyphen instead: - {op: add, …}"
+				problem, hint = "the patch starts with [, so kustomize parses it as JSON, but it is not valid JSON",
+					"start each operation with a hyphen instead: - {op: add, …}"
 			}
 		case yaml.MappingNode:
 			problem, hint = p.manifest(top)
 		default:
-			problem, hint = "the patch is neither a manifest nor a list of operations", "begin it with apiVersion: and kind:, or with - op:"
+			problem, hint = "the patch is neither a strategic merge patch nor a list of JSON patch operations",
+				"start it with apiVersion: and kind:, or with - op:"
 		}
 		if problem != "" {
 			return problem, hint
@@ -59,13 +61,14 @@ func (p Patch) check(text string) (problem, hint string) {
 // operations checks a patch that is a list of operations (RFC 6902).
 func (p Patch) operations(list *yaml.Node) (problem, hint string) {
 	if p.Target == nil {
-		return "a list of operations does not say which object it is for", "write target: {kind: StatefulSet} beside it"
+		return "a JSON patch (a list of operations) requires a target", "add a target next to the patch, such as target: {kind: " +
+			"StatefulSet}"
 	}
 	for i, operation := range list.Content {
 		at := valueOf(operation, "path").Value
 		if valueOf(operation, "op").Value == "" || !strings.HasPrefix(at, "/") {
-			return fmt.Sprintf("operation %d of the patch has no op, or no path that begins with /", i+1),
-				"write it as - {op: add, path: /spec/template/spec/priorityClassName, value: databases}"
+			return fmt.Sprintf("operation %d of the patch has no op, or no path that starts with /", i+1),
+				"use the form - {op: add, path: /spec/template/spec/priorityClassName, value: databases}"
 		}
 	}
 	return "", ""
@@ -83,8 +86,8 @@ func (p Patch) manifest(top *yaml.Node) (problem, hint string) {
 		{"metadata.name", valueOf(valueOf(top, "metadata"), "name").Value, true},
 	} {
 		if f.needed && f.value == "" {
-			return "the patch has no " + f.name, "begin it as the manifest that it changes: apiVersion, kind and metadata.name (with a " +
-				"target, any name will do)"
+			return "the patch has no " + f.name, "include the apiVersion, kind and metadata.name of the object to patch (with a target, " +
+				"any name works)"
 		}
 	}
 	return "", ""

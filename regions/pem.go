@@ -27,11 +27,11 @@ func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
 		}
 		switch {
 		case block == nil && len(out) == 0 && len(bytes.TrimSpace(data)) > 0:
-			return nil, errors.New("it is not PEM")
+			return nil, errors.New("the data is not PEM-encoded")
 		case block == nil:
 			return out, nil
 		case block.Type != "CERTIFICATE":
-			return nil, fmt.Errorf("it contains a block %q, and only certificates belong there", block.Type)
+			return nil, fmt.Errorf("found a %q PEM block, but only certificates are allowed", block.Type)
 		}
 		certificate, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -71,16 +71,17 @@ func skipped(text []byte, from, read int) error {
 		ends, begins := bytes.Index(line, []byte(end)), bytes.LastIndex(line, []byte(begin))
 		switch {
 		case ends >= 0 && begins > ends && !bytes.Contains(line[:ends], []byte(begin)):
-			return fmt.Errorf("line %d has the end of one certificate and the beginning of the next: write a line break between them",
+			return fmt.Errorf("line %d contains the end of one certificate and the start of the next: add a line break between them",
 				first+i)
 		case begins >= 0 && !bytes.HasSuffix(bytes.TrimSpace(line), []byte(lineEnd)), begins >= 0 && ends >= 0:
-			return fmt.Errorf("line %d has a whole certificate, which has lost its line breaks: in YAML, write | and not > before "+
-				"the text", first+i)
+			return fmt.Errorf("line %d contains a whole certificate without line breaks: in YAML, use the block style | instead of >",
+				first+i)
 		}
 	}
 	at := bytes.Index(part, []byte(begin))
 	if last := bytes.Index(part, []byte(end)); at < 0 || last >= 0 && last < at {
 		at = last
 	}
-	return fmt.Errorf("the block at line %d is not whole: copy it again, from BEGIN to END", first+bytes.Count(part[:at], []byte("\n")))
+	return fmt.Errorf("the PEM block at line %d is incomplete: copy it again, from BEGIN to END", first+bytes.Count(part[:at],
+		[]byte("\n")))
 }

@@ -76,7 +76,7 @@ func (p Place) String() string {
 		return p.Node
 	}
 	if len(p.Bars) == 0 {
-		return "there is no node at all"
+		return "the cluster has no nodes"
 	}
 	out := make([]string, len(p.Bars))
 	for i, bar := range p.Bars {

@@ -15,7 +15,7 @@ func TestNewPlace(t *testing.T) {
 	}{
 		"its own node comes first": {"c", map[string]string{"a": "", "b": BarCordoned, "c": ""}, Place{Node: "c"}, "c"},
 		"another one":              {"c", map[string]string{"b": "", "a": "", "c": BarCordoned}, Place{Node: "a"}, "a"},
-		"no node at all":           {"a", nil, Place{}, "there is no node at all"},
+		"no node at all":           {"a", nil, Place{}, "the cluster has no nodes"},
 		"none": {
 			"a",
 			map[string]string{"e": BarCordoned, "d": BarCordoned, "c": BarNotReady, "b": BarCordoned, "a": BarCordoned},

@@ -19,11 +19,11 @@ func (p Placing) Done() bool { return p.Left == 0 && !p.Unknown }
 func (p Placing) String() string {
 	switch {
 	case p.Unknown:
-		return "ranges that may depend on one region (it is not known how many)"
+		return "an unknown number of ranges that may lose quorum if one region fails"
 	case p.Left == 1:
-		return "1 range that would lose its quorum with one region"
+		return "1 range that would lose quorum if one region failed"
 	}
-	return fmt.Sprintf("%d ranges that would lose their quorum with one region", p.Left)
+	return fmt.Sprintf("%d ranges that would lose quorum if one region failed", p.Left)
 }
 
 // Rule returns the rule by which these ranges count: nothing keeps their voters from being in one region.

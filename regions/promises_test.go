@@ -112,7 +112,8 @@ func TestPromiseHints(t *testing.T) {
 		},
 		{
 			"a region while updating", "{failure: region, whileUpdating: region}", usual(), codeUpdatePromiseNotKept,
-			"{failure: region, whileUpdating: zone}", usual(),
+			"{failure: region, whileUpdating: region}",
+			shape{{1}, {1}, {1}, {1}, {1}},
 		},
 		{
 			"a node while updating", "{failure: zone, whileUpdating: node}",

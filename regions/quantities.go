@@ -159,5 +159,5 @@ func FractionalSize(size string) (problem, hint string) {
 	if q.Value() >= 100<<30 {
 		unit, suffix = 1<<30, "Gi"
 	}
-	return fmt.Sprintf("%s is not a whole number of bytes", InLine(size)), fmt.Sprintf("write %d%s", (q.Value()-1)/unit+1, suffix)
+	return fmt.Sprintf("%s is not a whole number of bytes", InLine(size)), fmt.Sprintf("use %d%s", (q.Value()-1)/unit+1, suffix)
 }

@@ -16,10 +16,10 @@ func (c change) text(t *Topology, votersWritten bool) string {
 	}
 	parts = append(parts, c.regionsText()...)
 	if c.maxUnavailable > 0 {
-		parts = append(parts, fmt.Sprintf("write rollout.maxUnavailable: %d", c.maxUnavailable))
+		parts = append(parts, fmt.Sprintf("set rollout.maxUnavailable: %d", c.maxUnavailable))
 	}
 	if voters := c.votersAfter(t, votersWritten); voters > 0 {
-		parts = append(parts, fmt.Sprintf("write survive.voters: %d", voters))
+		parts = append(parts, fmt.Sprintf("set survive.voters: %d", voters))
 	}
 	if last := len(parts) - 1; last > 0 {
 		return strings.Join(parts[:last], ", ") + " and " + parts[last]
@@ -49,11 +49,11 @@ func (g growth) text(t *Topology) []string {
 	}
 	switch {
 	case g.zones > 0 && len(declared.Zones) == 0:
-		parts = append(parts, fmt.Sprintf("spread cluster %s over %s and declare them in zones", shorten(g.cluster),
-			counted(g.zones, "zone")))
+		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (listed in its zones field)", shorten(g.cluster), counted(g.zones,
+			"zone")))
 	case g.zones > 0:
-		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (%d in all) and declare them in zones",
-			shorten(g.cluster), counted(g.zones, "more zone"), len(declared.Zones)+g.zones))
+		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (%d in total, listed in its zones field)", shorten(g.cluster),
+			counted(g.zones, "more zone"), len(declared.Zones)+g.zones))
 	}
 	return parts
 }
@@ -66,9 +66,9 @@ func (c change) regionsText() []string {
 	}
 	var parts []string
 	for _, size := range slices.Sorted(maps.Keys(bySize)) {
-		text := fmt.Sprintf("add %s of %s", counted(bySize[size], "region"), replicas(size))
+		text := fmt.Sprintf("add %s with %s", counted(bySize[size], "region"), replicas(size))
 		if size > 1 {
-			text += " in as many zones"
+			text += " in separate zones"
 		}
 		parts = append(parts, text)
 	}

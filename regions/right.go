@@ -30,7 +30,7 @@ func (r Right) String() string {
 	if r.Namespace != "" {
 		return text.String() + " in namespace " + r.Namespace
 	}
-	return text.String() + " in the whole cluster"
+	return text.String() + " cluster-wide"
 }
 
 // Compare orders rights by namespace, group, resource, name, verb.

@@ -1,47 +1,49 @@
 package regions
 
-// Rollout sets the order and the pace of a run.
+// Rollout controls the order and pace of updates.
 type Rollout struct {
-	// Order is the order of the regions in an update, by name; default: as listed.
+	// Order lists the region names in the order in which they are updated. Default: the order of spec.regions.
 	Order []string `yaml:"order,omitempty" json:"order,omitempty"`
-	// MaxUnavailable is how many replicas of all clusters together may be down while an update goes on.
+	// MaxUnavailable is the maximum number of replicas that can be down during an update, across all clusters.
 	MaxUnavailable int    `yaml:"maxUnavailable,omitempty" json:"maxUnavailable,omitempty"`
 	Canary         Canary `yaml:"canary,omitempty" json:"canary,omitzero"`
-	// Soak is how long a run watches after each replica, before it goes on to the next one.
+	// Soak is how long a run monitors health after updating a replica, before it continues with the next.
 	Soak    string `yaml:"soak,omitempty" json:"soak,omitempty"`
-	Timeout string `yaml:"timeout,omitempty" json:"timeout,omitempty"` // the longest that each wait may take
-	// GateInterval is the time between the two looks at the database's health that follow each replica; default: the profile's.
+	Timeout string `yaml:"timeout,omitempty" json:"timeout,omitempty"` // the timeout for each wait in a run
+	// GateInterval is the interval between the two database health checks that follow each replica's update. Default: set by the
+	// profile.
 	GateInterval string `yaml:"gateInterval,omitempty" json:"gateInterval,omitempty"`
-	// FinalizeAfter is how long you can still go back to the former version of the database after an upgrade. The first apply
-	// after that time ends it. Default: it ends with the run. Only for profiles whose databases allow it.
+	// FinalizeAfter is how long a database upgrade can still be rolled back. The first apply after this period finalises the upgrade.
+	// Default: the upgrade is finalised at the end of the run. Only for profiles whose database supports it.
 	FinalizeAfter string `yaml:"finalizeAfter,omitempty" json:"finalizeAfter,omitempty"`
-	// Approve lists regions in which a run waits for `quorate approve` before it takes down the first replica, or adds one.
+	// Approve lists the regions in which a run waits for `quorate approve` before it takes down or adds the first replica.
 	Approve []string `yaml:"approve,omitempty" json:"approve,omitempty"`
-	// Windows are the times at which a run may take replicas down or add some; at other times it waits. Default: at any time.
+	// Windows are the maintenance windows in which a run can take down or add replicas. Outside them, the run waits. Default: no
+	// restriction.
 	Windows []Window `yaml:"windows,omitempty" json:"windows,omitempty"`
-	// OnFailure says what happens if a run fails after it has updated replicas: stop, or rollback, which goes back to what the
-	// latest successful run left; default: stop.
+	// OnFailure is what happens when a run fails after updating replicas: it stops (stop), or rolls back to the last successful run
+	// (rollback). Default: stop.
 	OnFailure string `yaml:"onFailure,omitempty" json:"onFailure,omitempty"`
-	// RequireBackup is how old the latest backup may be when replicas are to be updated. Default: backups are not checked.
+	// RequireBackup is the maximum age of the latest backup before replicas are updated. Default: backups are not checked.
 	RequireBackup string `yaml:"requireBackup,omitempty" json:"requireBackup,omitempty"`
-	// BackupCommand prints the time at which the latest backup ended (RFC 3339, or seconds since 1970). It runs on the machine
-	// that runs quorate, in the topology file's directory. Default: the database is asked, if the profile knows how.
+	// BackupCommand is a command that prints when the latest backup finished (RFC 3339 or Unix time in seconds). It runs on the same
+	// machine as quorate, in the topology file's directory. Default: quorate queries the database, if the profile supports that.
 	BackupCommand []string `yaml:"backupCommand,omitempty" json:"backupCommand,omitempty"`
 }
 
-// Canary is the first part of an update, which is watched for longer.
+// Canary configures the replicas that are updated first, which can have a longer soak time.
 type Canary struct {
-	Replicas int `yaml:"replicas" json:"replicas,omitempty"` // how many replicas that is; 0, when written, means none
-	// how long a run watches after each of them; default: as after every other replica
+	Replicas int `yaml:"replicas" json:"replicas,omitempty"` // the number of canary replicas; 0 disables the canary
+	// the soak time after each canary replica. Default: rollout.soak.
 	Soak string `yaml:"soak,omitempty" json:"soak,omitempty"`
 }
 
-// Window is a time of day on some days of the week.
+// Window is a weekly maintenance window.
 type Window struct {
-	// Days are the days on which it begins: mon, tue, wed, thu, fri, sat, sun; default: every day.
+	// Days are the days on which the window opens: mon, tue, wed, thu, fri, sat, sun. Default: every day.
 	Days []string `yaml:"days,omitempty" json:"days,omitempty"`
-	From string   `yaml:"from" json:"from"` // when it begins
-	To   string   `yaml:"to" json:"to"`     // when it ends (24:00 is midnight); a time that is not after from is on the next day
-	// TimeZone is a name of the IANA database, such as Europe/Berlin; default: UTC.
+	From string   `yaml:"from" json:"from"` // the start time, as HH:MM
+	To   string   `yaml:"to" json:"to"`     // the end time (24:00 is midnight); if not after the start, it is on the next day
+	// TimeZone is an IANA time zone name, such as Europe/Berlin. Default: UTC.
 	TimeZone string `yaml:"timeZone,omitempty" json:"timeZone,omitempty"`
 }

@@ -109,7 +109,7 @@ func (r Runs) List() ([]RunRecord, error) {
 			out = append(out, run)
 			continue
 		}
-		err = errors.Join(err, fmt.Errorf("entry %d of the runs on record is damaged", i+1))
+		err = errors.Join(err, fmt.Errorf("entry %d of the run history in the state ConfigMap is corrupt", i+1))
 	}
 	return out, err
 }

@@ -2,6 +2,7 @@ package regions
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -68,9 +69,9 @@ func (v Votes) believe(r *KnownRun, told []teller, asked []string) {
 	if !v.Most(by) {
 		slices.Sort(by)
 		r.Denied = v.Most(slices.DeleteFunc(slices.Clone(asked), func(c string) bool { return slices.Contains(by, c) }))
-		r.Doubt = "most clusters do not tell of it"
+		r.Doubt = "it is not recorded in a majority of clusters"
 		if len(by) > 0 {
-			r.Doubt = "only " + spoken(by, "tells", "tell") + " of it"
+			r.Doubt = "it is recorded only in " + strings.Join(by, ", ")
 		}
 		return
 	}

@@ -53,7 +53,7 @@ func Schema(describe func(typeName, fieldName string) string) ([]byte, error) {
 	b := schemaBuilder{describe: describe, rules: schemaRules()}
 	root := b.of(reflect.TypeFor[Topology](), "")
 	if len(b.rules) > 0 {
-		return nil, fmt.Errorf("no field of a topology has the paths %v, for which the schema has rules", slices.Sorted(maps.Keys(b.rules)))
+		return nil, fmt.Errorf("the schema has rules for paths that are not topology fields: %v", slices.Sorted(maps.Keys(b.rules)))
 	}
 	root.Schema, root.ID, root.Title = "https://json-schema.org/draft/2020-12/schema", schemaID, "quorate topology"
 	var out bytes.Buffer

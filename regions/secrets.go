@@ -68,7 +68,7 @@ func (p Patch) secrets() (secretPatch, error) {
 		case errors.Is(err, io.EOF):
 			return out, nil
 		case err != nil:
-			return out, fmt.Errorf("the patch is not YAML: %w", err)
+			return out, fmt.Errorf("the patch is not valid YAML: %w", err)
 		}
 		top, err := unaliased(root(&doc))
 		if err != nil {
@@ -110,7 +110,7 @@ func inBlocks(n *yaml.Node) {
 }
 
 // errTooManyAliases: see maxAliased.
-var errTooManyAliases = errors.New("the aliases stand for too many values")
+var errTooManyAliases = errors.New("the YAML aliases expand to too many values")
 
 // unaliased returns a copy of a node in which every alias is written out.
 func unaliased(n *yaml.Node) (*yaml.Node, error) {

@@ -97,7 +97,7 @@ type patchesIn struct {
 func readPatches(text string) (patchesIn, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(InUTF8([]byte(text)), &doc); err != nil {
-		return patchesIn{}, errors.New("the topology is not YAML") // the reason may quote it
+		return patchesIn{}, errors.New("the topology is not valid YAML") // the reason may quote it
 	}
 	top, err := unaliased(root(&doc))
 	if err != nil {
@@ -156,7 +156,7 @@ func encoded(node *yaml.Node) (string, error) {
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2) //nolint:mnd // as people write it
 	if err := errors.Join(encoder.Encode(node), encoder.Close()); err != nil {
-		return "", fmt.Errorf("write the topology anew: %w", err)
+		return "", fmt.Errorf("re-encode the topology: %w", err)
 	}
 	return out.String(), nil
 }

@@ -27,7 +27,8 @@ func tooManyClusters(topology *yaml.Node, f *findings) bool {
 	}
 	at := spec.Content[slices.IndexFunc(spec.Content, func(c *yaml.Node) bool { return c.Value == "regions" })]
 	f.errorAt(place{line: at.Line, column: at.Column}, "spec.regions", codeTooManyClusters,
-		"describe them as several deployments, each with a topology of its own", "the topology has %d clusters; at most %d are allowed", n,
+		"split the clusters into several deployments, each with its own topology", "the topology has %d clusters; at most %d are "+
+			"allowed", n,
 		maxClusters)
 	return true
 }

@@ -27,21 +27,23 @@ func (c profileCheck) spread() {
 	switch {
 	case !Spreads(c.t):
 		if own && c.t.RunsListMembers() {
-			c.errorf("spec.membership", codeNotForProfile, "write spread: "+SpreadEnabled+" too, or remove membership",
-				"your own manifests have a fixed list of members")
+			c.errorf("spec.membership", codeNotForProfile, "also set spread: "+SpreadEnabled+", or remove membership",
+				"dynamic membership with your own manifests requires spread, because the manifests have a fixed member list")
 		}
 	case !own:
-		c.errorf(path, codeNotForProfile, "remove spread", "spread is only for profile %s with a base of your own",
-			strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
+		c.errorf(path, codeNotForProfile, "remove spread", "spread is only supported for profile %s with your own manifests "+
+			"(spec.base)", strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
 	case s.Advertised != "":
-		c.errorf("spec.advertised", codeNotForProfile, "remove advertised", "with spread, replicas are known by their names in the zone")
+		c.errorf("spec.advertised", codeNotForProfile, "remove advertised", "advertised cannot be combined with spread: replicas "+
+			"advertise their names in the DNS zone")
 	case c.t.DeclaresMembers():
-		c.errorf(path, codeNotForProfile, "write membership: "+MembershipDynamic+" too", "members of other regions have to be let in")
+		c.errorf(path, codeNotForProfile, "also set membership: "+MembershipDynamic, "spread requires dynamic membership, so that "+
+			"members in other regions can join")
 	}
 	for _, field := range []string{"spec.dataChecks", dataQuotaPath} {
 		if own && c.t.ListsMembers() && c.written(field) {
-			c.errorf(field, codeNotForProfile, "write it in the manifests of spec.base",
-				"with spec.base, quorate does not use %s: your own manifests say this", field)
+			c.errorf(field, codeNotForProfile, "set it in the manifests under spec.base instead",
+				"%s cannot be used with spec.base: your own manifests define this setting", field)
 		}
 	}
 }

@@ -101,20 +101,21 @@ func (l Layout) exposure(down map[ReplicaID]bool, anyDown int) Exposure {
 	return e
 }
 
-// String says in a sentence what may fail, such as "a zone can fail safely, not a region (slack 1)".
+// String describes the fault tolerance as a predicate whose subject is the database, such as "tolerates the loss of one zone, but not a
+// region (quorum margin 1)".
 func (e Exposure) String() string {
 	strongest := e.Strongest()
 	var what string
 	switch {
 	case !e.Available():
-		what = "there is no quorum"
+		what = "has no quorum"
 	case strongest == FailureNone:
-		what = "not even a node can fail safely"
+		what = "tolerates no further failure"
 	case strongest == FailureRegion:
-		what = "a region can fail safely"
+		what = "tolerates the loss of one region"
 	default:
 		next := Failures()[slices.Index(Failures(), strongest)+1]
-		what = fmt.Sprintf("a %s can fail safely, not a %s", strongest, next)
+		what = fmt.Sprintf("tolerates the loss of one %s, but not a %s", strongest, next)
 	}
-	return fmt.Sprintf("%s (slack %d)", what, e.Slack)
+	return fmt.Sprintf("%s (quorum margin %d)", what, e.Slack)
 }

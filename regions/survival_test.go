@@ -143,11 +143,12 @@ func TestExposureString(t *testing.T) {
 		exposure Exposure
 		want     string
 	}{
-		{usualLayout.WorstExposure(0), "a region can fail safely (slack 2)"},
-		{usualLayout.WorstExposure(1), "a zone can fail safely, not a region (slack 1)"},
-		{shape{{3}}.layout(ModelQuorumGroup, 3, FailureNode).WorstExposure(0), "a node can fail safely, not a zone (slack 1)"},
-		{usualLayout.WorstExposure(2), "not even a node can fail safely (slack 0)"},
-		{usualLayout.WorstExposure(4), "there is no quorum (slack -2)"},
+		{usualLayout.WorstExposure(0), "tolerates the loss of one region (quorum margin 2)"},
+		{usualLayout.WorstExposure(1), "tolerates the loss of one zone, but not a region (quorum margin 1)"},
+		{shape{{3}}.layout(ModelQuorumGroup, 3, FailureNode).WorstExposure(0), "tolerates the loss of one node, but not a zone (quorum " +
+			"margin 1)"},
+		{usualLayout.WorstExposure(2), "tolerates no further failure (quorum margin 0)"},
+		{usualLayout.WorstExposure(4), "has no quorum (quorum margin -2)"},
 	}
 	for _, tt := range tests {
 		if got := tt.exposure.String(); got != tt.want {

@@ -22,7 +22,7 @@ type SyntaxError struct {
 // syntax records an error of the YAML parser at the line that its text names.
 func (f *findings) syntax(err error, data []byte, file string) {
 	e := ExplainYAML(err, data)
-	f.errorAt(place{line: e.Line}, "", codeNotYAML, e.Hint, "%s is not YAML: %s", name(file), e.Message)
+	f.errorAt(place{line: e.Line}, "", codeNotYAML, e.Hint, "%s is not valid YAML: %s", name(file), e.Message)
 }
 
 // ExplainYAML says where in a file the YAML parser found an error, and what to do about it.
@@ -82,7 +82,7 @@ func CheckYAML(text []byte) error {
 // withoutAlias removes the word after a * from a message: it may be a password that needs quotes.
 func withoutAlias(message string) string {
 	return regexp.MustCompile(`unknown anchor '.+' referenced`).ReplaceAllString(message,
-		"a text that begins with * needs quotes, or an anchor (&) of this name is missing")
+		"unknown alias: quote a string that starts with *, or define the anchor (&)")
 }
 
 // syntaxHint returns advice for the line on which the parser failed.
@@ -90,10 +90,10 @@ func syntaxHint(line string) string {
 	indentation := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
 	switch {
 	case strings.Contains(indentation, "\t"):
-		return "this line is indented with a tab: YAML allows only spaces there"
+		return "this line is indented with a tab: YAML only allows spaces for indentation"
 	case !strings.HasPrefix(strings.TrimSpace(line), "#") && placeholder.MatchString(line):
-		return "check this line for a quote or a bracket that is not closed; it also contains " +
+		return "check this line for an unclosed quote or bracket; it also contains the placeholder " +
 			shorten(placeholder.FindString(line)) + fillIn
 	}
-	return "check this line and the lines around it for wrong indentation, a missing colon, or a quote that is not closed"
+	return "check this line and the lines around it for incorrect indentation, a missing colon, or an unclosed quote"
 }

@@ -14,20 +14,21 @@ func CheckTimetable(when string) error {
 	fields := strings.Fields(when)
 	switch {
 	case len(fields) == 0:
-		return errors.New("the timetable is missing: write minute, hour, day, month and weekday, such as '0 9 * * 1'")
+		return errors.New("the cron schedule is missing: specify minute, hour, day, month and weekday, such as '0 9 * * 1'")
 	case strings.Contains(when, "TZ"):
-		return fmt.Errorf("%q has a time zone in it, which Kubernetes refuses: give it by itself (--time-zone, spec.timeZone)", when)
+		return fmt.Errorf("cron schedule %q includes a time zone, which Kubernetes rejects: set the time zone separately (--time-zone, "+
+			"spec.timeZone)", when)
 	case len(fields) != 5 && !strings.HasPrefix(when, "@"):
-		return fmt.Errorf("%q has %d fields, and needs minute, hour, day, month and weekday", when, len(fields))
+		return fmt.Errorf("cron schedule %q has %d fields, but needs five: minute, hour, day, month and weekday", when, len(fields))
 	}
 	schedule, err := cron.ParseStandard(when)
 	switch {
 	case err != nil && len(fields) == 5 && strings.Contains(fields[4], "7"):
-		return fmt.Errorf("%q is refused by Kubernetes: %w; Sunday is 0", when, err)
+		return fmt.Errorf("%q is not a valid CronJob schedule: %w; use 0 for Sunday", when, err)
 	case err != nil:
-		return fmt.Errorf("%q is refused by Kubernetes: %w", when, err)
+		return fmt.Errorf("%q is not a valid CronJob schedule: %w", when, err)
 	case schedule.Next(time.Unix(0, 0).UTC()).IsZero():
-		return fmt.Errorf("%q never comes", when)
+		return fmt.Errorf("cron schedule %q never matches a date", when)
 	}
 	return nil
 }

@@ -200,7 +200,7 @@ func (t Topologies) open() (kept, error) {
 	}
 	if err != nil {
 		empty, _ := openKept("", "topologies")
-		return empty, fmt.Errorf("the topologies on record are damaged: %w", err)
+		return empty, fmt.Errorf("the topologies in the state ConfigMap are corrupt: %w", err)
 	}
 	return openKept(string(text), "topologies")
 }

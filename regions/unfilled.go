@@ -12,13 +12,13 @@ var placeholder = regexp.MustCompile(`\$\{[^}]*\}|\$\([^)]*\)|\$[A-Za-z_][A-Za-z
 // fields in which such a text is always a mistake, since quorate itself fills in nothing.
 func Unfilled(value string) string {
 	if strings.HasPrefix(value, "ENC[") || strings.HasPrefix(value, "$ANSIBLE_VAULT") {
-		return "it is encrypted"
+		return "the value is encrypted"
 	}
 	if found := placeholder.FindString(value); found != "" {
-		return "it still contains " + shorten(found)
+		return "the value contains the placeholder " + shorten(found)
 	}
 	return ""
 }
 
 // fillIn says what to do about it, in a file that is prepared with another tool.
-const fillIn = ", and quorate reads the file as it stands: have the tool that you prepare it with write the value first"
+const fillIn = ", and quorate does not preprocess the file: run your templating or decryption tool on it first"

@@ -26,17 +26,17 @@ func WrongUnit(name, value string) (problem, hint string) {
 	switch name {
 	case "cpu":
 		if q.CmpInt64(tooManyCPUs) >= 0 {
-			return fmt.Sprintf("cpu %s asks for %d whole processors", value, q.Value()),
-				"write " + strings.TrimRight(value, "kMGT") + "m, where m means thousandths"
+			return fmt.Sprintf("cpu %s means %d CPU cores", value, q.Value()),
+				"use " + strings.TrimRight(value, "kMGT") + "m, where m means millicores"
 		}
 	case "memory", "storage", "ephemeral-storage", "dataQuota":
 		number := strings.TrimRight(value, "numkKi")
 		switch {
 		case q.CmpInt64(1) < 0:
-			return fmt.Sprintf("%s %s is less than one byte, since m means thousandths", name, value), "write " + number + "Mi"
+			return fmt.Sprintf("%s %s is less than one byte, because the suffix m means thousandths", name, value), "use " + number + "Mi"
 		case q.CmpInt64(leastBytes) < 0:
 			return fmt.Sprintf("%s %s is only %d bytes", name, value, q.Value()),
-				fmt.Sprintf("write a unit, such as %sMi or %sGi", number, number)
+				fmt.Sprintf("add a unit, such as %sMi or %sGi", number, number)
 		}
 	}
 	return "", ""

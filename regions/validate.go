@@ -25,16 +25,16 @@ func (c checker) all() {
 func (c checker) header() {
 	switch {
 	case c.t.APIVersion == "":
-		c.errorf("apiVersion", codeMissingAPIVersion, "write apiVersion: "+APIVersion, "apiVersion is missing")
+		c.errorf("apiVersion", codeMissingAPIVersion, "set apiVersion: "+APIVersion, "apiVersion is missing")
 	case c.t.APIVersion != APIVersion:
-		c.errorf("apiVersion", codeUnknownAPIVersion, "write apiVersion: "+APIVersion,
-			"apiVersion %q is not known to this version of quorate", shorten(c.t.APIVersion))
+		c.errorf("apiVersion", codeUnknownAPIVersion, "set apiVersion: "+APIVersion,
+			"apiVersion %q is not supported by this version of quorate", shorten(c.t.APIVersion))
 	}
 	switch {
 	case c.t.Kind == "":
-		c.errorf("kind", codeMissingKind, "write kind: "+Kind, "kind is missing")
+		c.errorf("kind", codeMissingKind, "set kind: "+Kind, "kind is missing")
 	case c.t.Kind != Kind:
-		c.errorf("kind", codeUnknownKind, "write kind: "+Kind, "kind %q is not %s", shorten(c.t.Kind), Kind)
+		c.errorf("kind", codeUnknownKind, "set kind: "+Kind, "kind must be %s, not %q", Kind, shorten(c.t.Kind))
 	}
 }
 

@@ -24,7 +24,7 @@ func (c additionCheck) listed(owner string, components []string, patches []Patch
 		c.beside(at, dir, codeInvalidComponent, "./components/spot")
 		inAll := owner != "spec" && slices.Contains(c.t.Spec.Components, dir)
 		if dir != "" && (inAll || slices.Contains(components[:i], dir)) {
-			c.errorf(at, codeInvalidComponent, "keep one of the two", "component %q is already listed for this cluster", shorten(dir))
+			c.errorf(at, codeInvalidComponent, "remove one of the two", "component %q is already listed for this cluster", shorten(dir))
 		}
 	}
 	for i, p := range patches {
@@ -36,8 +36,8 @@ func (c additionCheck) listed(owner string, components []string, patches []Patch
 func (c additionCheck) beside(at, name, code, example string) {
 	clean := path.Clean(name)
 	if name == "" || clean == "." || !fs.ValidPath(clean) || strings.ContainsAny(name, "\\\x00\n") || strings.Contains(name, "://") {
-		c.errorf(at, code, "write a path below the directory of the topology file, such as "+example, "%q is not such a path",
-			shorten(name))
+		c.errorf(at, code, "use a relative path under the topology file's directory, such as "+example,
+			"%q is not a relative path under the topology file's directory", shorten(name))
 	}
 }
 
@@ -47,18 +47,18 @@ func (c additionCheck) patch(at string, p Patch) {
 	}
 	switch {
 	case p.Patch != "" && p.Path != "":
-		c.errorf(at+".path", codeInvalidPatch, "keep one of the two", "a patch is either text (patch) or a file (path), not both")
+		c.errorf(at+".path", codeInvalidPatch, "remove one of the two", "a patch must be either inline (patch) or a file (path), not both")
 	case p.Path != "" || c.written(at+".path"):
 		c.beside(at+".path", p.Path, codeInvalidPatch, "./patches/spot.yaml")
 	case strings.TrimSpace(p.Patch) == "":
-		c.errorf(at, codeInvalidPatch, "write patch: |- with the patch below it, or path: with the name of its file",
-			"the patch is missing")
+		c.errorf(at, codeInvalidPatch, "set patch: |- with the patch below it, or set path to a patch file",
+			"the entry has neither patch nor path")
 	default:
 		if problem, hint := p.Problem(p.Patch); problem != "" {
 			c.errorf(at+".patch", codeInvalidPatch, hint, "%s", problem)
 		} else if p.incomplete() {
-			c.errorf(at+".patch", codeInvalidPatch, "write the value itself, or take the patch out",
-				"%q stands for a value of a Secret that was not kept", HiddenValue)
+			c.errorf(at+".patch", codeInvalidPatch, "replace the placeholder with the real value, or remove the patch",
+				"%q is a placeholder for a Secret value that was redacted when the topology was recorded", HiddenValue)
 		}
 	}
 	if p.Target != nil {
@@ -69,23 +69,23 @@ func (c additionCheck) patch(at string, p Patch) {
 // target checks the selection of the objects by the rules of kustomize.
 func (c additionCheck) target(at string, target PatchTarget) {
 	if target == (PatchTarget{}) {
-		c.errorf(at, codeInvalidPatch, "write at least the kind, such as target: {kind: StatefulSet}",
-			"the target is empty, which would change every object")
+		c.errorf(at, codeInvalidPatch, "set at least the kind, such as target: {kind: StatefulSet}",
+			"the target is empty, so the patch would apply to every object")
 	}
 	for _, f := range []struct{ name, value string }{
 		{"group", target.Group}, {"version", target.Version}, {"kind", target.Kind}, {"name", target.Name}, {"namespace", target.Namespace},
 	} {
 		if _, err := regexp.Compile(f.value); err != nil {
-			c.errorf(at+"."+f.name, codeInvalidPatch, "write the whole name, or a regular expression that matches it",
-				"%q is not a regular expression: %v", shorten(f.value), err)
+			c.errorf(at+"."+f.name, codeInvalidPatch, "use the full name, or a regular expression that matches it",
+				"%q is not a valid regular expression: %v", shorten(f.value), err)
 		}
 	}
 	for _, f := range []struct{ name, value string }{
 		{"labelSelector", target.LabelSelector}, {"annotationSelector", target.AnnotationSelector},
 	} {
 		if _, err := labels.Parse(f.value); err != nil {
-			c.errorf(at+"."+f.name, codeInvalidPatch, "write it as for kubectl get -l, such as app.kubernetes.io/component=database",
-				"%q is not a selector: %v", shorten(f.value), err)
+			c.errorf(at+"."+f.name, codeInvalidPatch, "use the syntax of kubectl get -l, such as app.kubernetes.io/component=database",
+				"%q is not a valid selector: %v", shorten(f.value), err)
 		}
 	}
 }

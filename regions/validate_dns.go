@@ -19,18 +19,17 @@ func (c dnsCheck) check() {
 	d := c.t.Spec.DNS
 	switch {
 	case d.Zone == "" && (c.t.Spec.Profile != profileGeneric || len(d.Publish)+len(d.Authorities) > 0):
-		c.errorf("spec.dns.zone", codeMissingDNSZone, "write a zone of your own, such as bank.db.example.com",
-			"spec.dns.zone is missing; every replica gets a name in this zone")
+		c.errorf("spec.dns.zone", codeMissingDNSZone, "use a dedicated DNS zone, such as bank.db.example.com",
+			"spec.dns.zone is missing; every replica needs a DNS name in this zone")
 	case d.Zone != "" && (len(validation.IsDNS1123Subdomain(d.Zone)) > 0 || longLabel(d.Zone) || looksLikeIPv4(d.Zone)):
-		c.errorf("spec.dns.zone", codeInvalidDNSZone, "write lower-case labels of at most 63 characters, with dots between them and no "+
-			"dot at the end",
+		c.errorf("spec.dns.zone", codeInvalidDNSZone, "use lower-case labels of at most 63 characters, separated by dots, without a "+
+			"trailing dot",
 			"%q is not a valid DNS zone", shorten(d.Zone))
 	}
 	c.clusterDomains(d.Zone)
 	ttl, err := time.ParseDuration(d.TTL)
 	if err != nil || ttl < time.Second || ttl > maxTTL || ttl%time.Second != 0 {
-		c.errorf("spec.dns.ttl", codeInvalidTTL, "write whole seconds from 1s to 3600s, such as 10s", "%q is not a valid time to live",
-			shorten(d.TTL))
+		c.errorf("spec.dns.ttl", codeInvalidTTL, "use whole seconds from 1s to 3600s, such as 10s", "%q is not a valid TTL", shorten(d.TTL))
 	}
 	for i, p := range d.Publish {
 		c.publisher(item("spec.dns.publish", i), p)
@@ -45,7 +44,7 @@ func (c dnsCheck) check() {
 // clusterDomains refuses or warns of a zone within a cluster's own domain. A cluster answers for that domain itself, so only
 // pods that ask the name server first would find the replicas, and these would find nothing else there.
 func (c dnsCheck) clusterDomains(zone string) {
-	const path, hint = "spec.dns.zone", "write a zone of your own, such as bank.db.example.com"
+	const path, hint = "spec.dns.zone", "use a dedicated DNS zone, such as bank.db.example.com"
 	if zone == "" {
 		return
 	}
@@ -56,11 +55,11 @@ func (c dnsCheck) clusterDomains(zone string) {
 		switch {
 		case told[domain]:
 		case c.t.NameServerInCluster() != nil && (zone == services || strings.HasSuffix(services, "."+zone)):
-			c.errorf(path, codeInvalidDNSZone, hint, "%q has the names of all Services of cluster %s, which nobody would find any more",
-				shorten(zone), shorten(cl.Name))
+			c.errorf(path, codeInvalidDNSZone, hint, "DNS zone %q would shadow the DNS names of all Services in cluster %s, so they "+
+				"would no longer resolve", shorten(zone), shorten(cl.Name))
 		case zone == domain, strings.HasSuffix(zone, "."+domain):
-			c.warnf(path, codeZoneInClusterNames, hint, "%q is in %s, for which cluster %s answers itself", shorten(zone), domain,
-				shorten(cl.Name))
+			c.warnf(path, codeZoneInClusterNames, hint, "DNS zone %q is inside %s, for which the DNS of cluster %s is authoritative",
+				shorten(zone), domain, shorten(cl.Name))
 		}
 		told[domain] = true
 	})
@@ -69,12 +68,12 @@ func (c dnsCheck) clusterDomains(zone string) {
 func (c dnsCheck) publisher(path string, p Publisher) {
 	switch {
 	case p.Serve != nil && p.RFC2136 != nil:
-		c.errorf(path, codeInvalidPublisher, "write each of them as a list entry of its own", "%s has two publishers", path)
+		c.errorf(path, codeInvalidPublisher, "put each publisher in its own list entry", "%s has two publishers", path)
 	case p.Serve == nil && p.RFC2136 == nil:
-		c.errorf(path, codeInvalidPublisher, `write - serve: {listen: "0.0.0.0:53"}`, "%s has no publisher", path)
+		c.errorf(path, codeInvalidPublisher, "add one, such as - serve: {listen: \"0.0.0.0:53\"}", "%s has no publisher", path)
 	case p.Serve != nil && p.Serve.Listen == "" && p.Serve.InCluster == nil && !c.written(path+".serve.listen"):
-		c.errorf(path+".serve", codeInvalidPublisher, "write listen: host:port, inCluster: {image: …, forwarder: …}, or both",
-			"%s.serve needs listen or inCluster", path)
+		c.errorf(path+".serve", codeInvalidPublisher, "set listen: host:port, inCluster: {image: …, forwarder: …}, or both",
+			"%s.serve requires listen or inCluster", path)
 	case p.RFC2136 != nil:
 		updateCheck(c).check(path+".rfc2136", *p.RFC2136)
 	case p.Serve.Listen != "" || c.written(path+".serve.listen"):
@@ -90,10 +89,10 @@ func (c dnsCheck) podResolvers(path string, servers []string) {
 		addr, err := netip.ParseAddr(server)
 		switch {
 		case err != nil || addr.Zone() != "" || addr.IsUnspecified():
-			c.errorf(item(path, i), codeInvalidIP, "write the fixed ClusterIP of the name server, such as 10.96.0.53",
+			c.errorf(item(path, i), codeInvalidIP, "use the fixed ClusterIP of the in-cluster DNS server, such as 10.96.0.53",
 				"%q is not an IP address", shorten(server))
 		case seen[addr]:
-			c.errorf(item(path, i), codeDuplicateDNSEntry, "list it once", "%s is listed twice", server)
+			c.errorf(item(path, i), codeDuplicateDNSEntry, "remove the duplicate", "%s is listed twice", server)
 		}
 		seen[addr] = true
 	}

@@ -10,13 +10,13 @@ func (c promiseHint) reason(l Layout, want Failure) string {
 	for _, m := range l.Members {
 		if want == FailureZone && m.Zone == "" {
 			if c.zonesHidden() {
-				return "with locality.zone none the database does not know the zones of its replicas"
+				return "with locality.zone none, the database does not know the availability zones of its replicas"
 			}
-			return fmt.Sprintf("cluster %q lists no zones", shorten(m.ID.Cluster))
+			return fmt.Sprintf("cluster %q lists no availability zones", shorten(m.ID.Cluster))
 		}
 	}
 	n := newPlacement(l).voters
-	return fmt.Sprintf("one %s can have so many of the %d voters that fewer than %d would be left", want, n, n/2+1)
+	return fmt.Sprintf("quorum needs %d of the %d voters, and losing one %s can leave fewer", n/2+1, n, want)
 }
 
 // zonesHidden reports whether the database places voters but does not know the zones.
@@ -27,7 +27,7 @@ func (c promiseHint) zonesHidden() bool {
 // text says what the layout could promise, and the smallest change that would keep the promise. If there is a second promise,
 // the change keeps that too.
 func (c promiseHint) text(l Layout, want Failure, anyDown int) string {
-	could := fmt.Sprintf("this layout can only promise %s", c.strongest(l, anyDown))
+	could := fmt.Sprintf("the strongest survival goal that this layout meets is %s", c.strongest(l, anyDown))
 	alone := repair{t: c.t, failure: want}
 	if anyDown > 0 {
 		alone = repair{t: c.t, whileUpdating: want}
@@ -38,7 +38,12 @@ func (c promiseHint) text(l Layout, want Failure, anyDown int) string {
 			return could + "; " + RepairFor(want) + text
 		}
 	}
-	return could + "; no small change is enough to promise " + string(want)
+	if want == FailureRegion && anyDown > 0 {
+		if sizes := regionTolerantSizes(c.t.Spec.Survive.Model, len(c.t.Spec.Regions)); sizes != nil {
+			return could + "; to tolerate the loss of one region during an update, " + c.describeLayout(sizes)
+		}
+	}
+	return could + "; no small layout change is enough to tolerate the loss of one " + string(want)
 }
 
 // smallestChange returns the smallest change in words. If the database does not know its zones, that has to change first:
@@ -48,7 +53,7 @@ func (c promiseHint) smallestChange(r repair) (string, bool) {
 	if c.zonesHidden() && (r.failure == FailureZone || r.whileUpdating == FailureZone) {
 		shown := *c.t
 		shown.Spec.Locality.Zone = zoneByPodLabel
-		r.t, told = &shown, "write locality.zone: podLabel"
+		r.t, told = &shown, "set locality.zone: podLabel"
 	}
 	found, ok := r.smallest()
 	if !ok {

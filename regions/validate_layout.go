@@ -12,12 +12,12 @@ type layoutCheck struct{ checker }
 func (c layoutCheck) check() {
 	regions := c.t.Spec.Regions
 	if len(regions) == 0 {
-		c.errorf("spec.regions", codeNoRegions, "write at least one region with a cluster", "the topology has no regions")
+		c.errorf("spec.regions", codeNoRegions, "add at least one region with a cluster", "the topology has no regions")
 		return
 	}
 	for i, r := range regions {
 		if path := item("spec.regions", i); len(r.Clusters) == 0 {
-			c.errorf(path+".clusters", codeNoClusters, "write at least one cluster, or remove the region", "region %q has no clusters",
+			c.errorf(path+".clusters", codeNoClusters, "add at least one cluster, or remove the region", "region %q has no clusters",
 				shorten(r.Name))
 		}
 	}
@@ -26,8 +26,8 @@ func (c layoutCheck) check() {
 	c.kubernetesClusters()
 	zoneCheck(c).check()
 	if len(regions) == 2 && !c.has(codeNoClusters) {
-		c.notef("spec.regions", codeTwoRegions, "add a third region, or know of `quorate apply --without REGION`",
-			"a run needs the lock of most regions, and with two the loss of one leaves none")
+		c.notef("spec.regions", codeTwoRegions, "add a third region, or use `quorate apply --exclude-region REGION` during a region outage",
+			"the deployment lock needs a majority of regions, and with two regions, losing either one leaves no majority")
 	}
 }
 
@@ -35,11 +35,11 @@ func (c layoutCheck) replicas(cl Cluster, _ Region, path string) {
 	hasReplicas, hasPools := c.written(path+".replicas"), c.written(path+".pools")
 	switch {
 	case hasReplicas && hasPools:
-		c.errorf(path+".pools", codeReplicasAndPools, "write pools for a base with several StatefulSets, otherwise replicas",
-			"cluster %q has both replicas and pools; only one of them is allowed", shorten(cl.Name))
+		c.errorf(path+".pools", codeReplicasAndPools, "use pools if spec.base has several StatefulSets, otherwise replicas",
+			"cluster %q sets both replicas and pools; only one of them is allowed", shorten(cl.Name))
 	case !hasReplicas && (!hasPools || len(cl.Pools) == 0):
-		c.errorf(path+".replicas", codeMissingReplicas, "write replicas: with their number",
-			"cluster %q does not say how many replicas it has", shorten(cl.Name))
+		c.errorf(path+".replicas", codeMissingReplicas, "set replicas for this cluster",
+			"cluster %q has no replica count", shorten(cl.Name))
 	}
 	if hasReplicas {
 		c.poolSize(path+".replicas", cl.Replicas)
@@ -51,8 +51,8 @@ func (c layoutCheck) replicas(cl Cluster, _ Region, path string) {
 
 func (c layoutCheck) poolSize(path string, replicas int) {
 	if replicas < 0 || replicas > maxPoolReplicas {
-		c.errorf(path, codeInvalidReplicas, fmt.Sprintf("write a whole number from 0 to %d", maxPoolReplicas),
-			"the number of replicas cannot be %d", replicas)
+		c.errorf(path, codeInvalidReplicas, fmt.Sprintf("use an integer from 0 to %d", maxPoolReplicas),
+			"%d is not a valid replica count", replicas)
 	}
 }
 
@@ -68,10 +68,10 @@ func (c layoutCheck) totalReplicas() {
 	})
 	switch {
 	case total == 0:
-		c.errorf("spec.regions", codeNoReplicas, "give at least one cluster a replica", "no cluster has a replica")
+		c.errorf("spec.regions", codeNoReplicas, "set replicas to 1 or more in at least one cluster", "the topology has no replicas")
 	case total > maxTotalReplicas:
-		c.errorf("spec.regions", codeTooManyReplicas, "check the numbers of replicas",
-			"all clusters together have %d replicas; at most %d are allowed", total, maxTotalReplicas)
+		c.errorf("spec.regions", codeTooManyReplicas, "check the replica counts",
+			"the topology has %d replicas in total; at most %d are allowed", total, maxTotalReplicas)
 	}
 }
 
@@ -91,13 +91,13 @@ func (c layoutCheck) kubernetesClusters() {
 		another := shared && other != cl.Name // a name that is given twice is reported elsewhere
 		switch same, twice := seen[key]; {
 		case twice && same != cl.Name:
-			c.errorf(path+".context", codeDuplicateTarget, "give each cluster its own context, or another namespace",
+			c.errorf(path+".context", codeDuplicateTarget, "give each cluster its own context or its own namespace",
 				"clusters %q and %q both use namespace %q of context %q", shorten(same), shorten(cl.Name), shorten(cl.Namespace),
 				shorten(cl.Context))
 		case another && regionOf[cl.Context] != r.Name:
 			c.errorf(path+".context", codeContextInTwoRegions, "give each cluster its own context: a Kubernetes cluster belongs to one "+
 				"region",
-				"context %q is already used by cluster %q in region %q; both regions would be lost together", shorten(cl.Context),
+				"context %q is already used by cluster %q in region %q, so both regions would fail together", shorten(cl.Context),
 				shorten(other), shorten(regionOf[cl.Context]))
 		case another:
 			c.warnf(path+".context", codeDuplicateContext, "give each cluster its own context, unless you want them to share one "+

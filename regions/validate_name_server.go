@@ -25,7 +25,7 @@ func (c nameServerCheck) check() {
 		switch {
 		case p.Serve == nil || p.Serve.InCluster == nil:
 		case first != "":
-			c.errorf(path, codeInvalidPublisher, "keep one of the two", "%s already runs a name server in every cluster", first)
+			c.errorf(path, codeInvalidPublisher, "remove one of the two", "%s already configures an in-cluster DNS server", first)
 		default:
 			first = path
 			c.images(path, *p.Serve.InCluster)
@@ -35,12 +35,12 @@ func (c nameServerCheck) check() {
 
 func (c nameServerCheck) images(path string, in InClusterServe) {
 	for _, image := range []struct{ field, value, example string }{
-		{"image", in.Image, "the image of quorate itself"},
-		{"forwarder", in.Forwarder, "an image of CoreDNS, such as registry.example.com/coredns:v1.15.0"},
+		{"image", in.Image, "the quorate image"},
+		{"forwarder", in.Forwarder, "a CoreDNS image, such as registry.example.com/coredns:v1.15.0"},
 	} {
 		at := path + "." + image.field
 		if image.value == "" && !c.written(at) {
-			c.errorf(at, codeMissingImage, "write "+image.field+": "+image.example, "%s is missing", at)
+			c.errorf(at, codeMissingImage, "set "+image.field+" to "+image.example, "%s is missing", at)
 			continue
 		}
 		c.image(at, image.value)
@@ -51,13 +51,13 @@ func (c nameServerCheck) images(path string, in InClusterServe) {
 	}
 	if at := path + ".priorityClassName"; (in.PriorityClassName != "" || c.written(at)) &&
 		len(validation.IsDNS1123Subdomain(in.PriorityClassName)) > 0 {
-		c.errorf(at, codeInvalidPriorityClass, "use the name as kubectl get priorityclass prints it",
-			"%q is not the name of a PriorityClass", shorten(in.PriorityClassName))
+		c.errorf(at, codeInvalidPriorityClass, "use a name from kubectl get priorityclass",
+			"%q is not a valid PriorityClass name", shorten(in.PriorityClassName))
 	}
 	// A Service's name is a label (RFC 1035), and the name server's Service has a longer name than the deployment.
 	if name := NameServerName(c.t.Metadata.Name); len(name) > validation.DNS1035LabelMaxLength {
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters",
-			validation.DNS1035LabelMaxLength-len(NameServerName(""))), "the name server's Service would be named %s, which has %d "+
+			validation.DNS1035LabelMaxLength-len(NameServerName(""))), "the DNS server's Service would be named %s, which has %d "+
 			"characters; at most %d are allowed", shorten(name), len(name), validation.DNS1035LabelMaxLength)
 	}
 	c.eachCluster(func(cl Cluster, _ Region, path string) { c.addresses(path, cl) })
@@ -66,13 +66,14 @@ func (c nameServerCheck) images(path string, in InClusterServe) {
 // addresses checks what a cluster says about its own name server.
 func (c nameServerCheck) addresses(path string, cl Cluster) {
 	if len(cl.DNSServers) == 0 {
-		c.errorf(path+".dnsServers", codeMissingDNSServer, "write dnsServers: [a free address at the low end of the cluster's Service "+
-			"range], such as 10.96.0.53",
-			"cluster %q has no address for the name server inside it", shorten(cl.Name))
+		c.errorf(path+".dnsServers", codeMissingDNSServer, "set dnsServers to a free address at the low end of the cluster's Service "+
+			"CIDR, such as [10.96.0.53]",
+			"cluster %q has no dnsServers address for its in-cluster DNS server", shorten(cl.Name))
 	}
 	if len(cl.PodCIDRs) == 0 {
-		c.errorf(path+".podCIDRs", codeMissingPodCIDRs, "write podCIDRs: [the address range of the cluster's pods], such as 10.1.0.0/16",
-			"the name server inside cluster %q answers only its own pods, and their addresses are not known", shorten(cl.Name))
+		c.errorf(path+".podCIDRs", codeMissingPodCIDRs, "set podCIDRs to the cluster's pod CIDR ranges, such as [10.1.0.0/16]",
+			"cluster %q has no podCIDRs; its in-cluster DNS server needs them because it only answers queries from the cluster's pods",
+			shorten(cl.Name))
 	}
 	families := map[bool]string{}
 	for i, server := range cl.DNSServers {
@@ -82,7 +83,8 @@ func (c nameServerCheck) addresses(path string, cl Cluster) {
 		}
 		four := addr.Unmap().Is4()
 		if other := families[four]; other != "" {
-			c.errorf(item(path+".dnsServers", i), codeSeveralDNSServers, "keep one address for each IP family: one Service has them all",
+			c.errorf(item(path+".dnsServers", i), codeSeveralDNSServers, "list one address per IP family: they are the ClusterIPs of a "+
+				"single Service",
 				"%s and %s belong to the same IP family", other, server)
 		}
 		families[four] = server
@@ -101,18 +103,18 @@ func (c nameServerCheck) podCIDRs() {
 			at := item(path+".podCIDRs", i)
 			prefix, err := netip.ParsePrefix(text)
 			if err != nil || prefix.Masked() != prefix || prefix.Addr().Is4In6() {
-				c.errorf(at, codeInvalidCIDR, cidrHint(prefix), "%q is not a range of addresses", shorten(text))
+				c.errorf(at, codeInvalidCIDR, cidrHint(prefix), "%q is not a valid CIDR range", shorten(text))
 				continue
 			}
 			if prefix.Bits() == 0 {
-				c.errorf(at, codeInvalidCIDR, "write the range of this cluster's pods, such as 10.1.0.0/16",
-					"%s contains every address", prefix)
+				c.errorf(at, codeInvalidCIDR, "use this cluster's pod CIDR range, such as 10.1.0.0/16",
+					"%s matches every IP address", prefix)
 				continue
 			}
 			for _, other := range seen {
 				if c.t.Spec.Network.Mode == networkFlat && prefix.Overlaps(other.prefix) {
-					c.errorf(at, codeOverlappingPodCIDRs, "give every cluster its own range: pods of different clusters reach each other "+
-						"by these addresses",
+					c.errorf(at, codeOverlappingPodCIDRs, "give every cluster its own pod CIDR range: pods connect across clusters by "+
+						"pod IP",
 						"%s overlaps with %s of cluster %s", prefix, other.prefix, shorten(other.cluster))
 				}
 			}
@@ -128,8 +130,8 @@ func (c nameServerCheck) resolversOutside(path string, cl Cluster, pods netip.Pr
 	for i, server := range cl.DNSServers {
 		if addr, err := netip.ParseAddr(server); err == nil && pods.Contains(addr.Unmap()) {
 			c.errorf(item(path+".dnsServers", i), codeDNSServerInPodCIDR,
-				"write a free address at the low end of the cluster's Service range",
-				"%s is in the address range of the pods of cluster %q, %s", server, shorten(cl.Name), pods)
+				"use a free address at the low end of the cluster's Service CIDR",
+				"%s is in the pod CIDR range of cluster %q (%s)", server, shorten(cl.Name), pods)
 		}
 	}
 }
@@ -141,7 +143,7 @@ func (c nameServerCheck) apiServer(path, value string) {
 	bare := err == nil && u.Scheme == "https" && u.Hostname() != "" && u.User == nil &&
 		strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == "" && u.Opaque == ""
 	if !bare {
-		c.errorf(path, codeInvalidAPIServer, "write https://host:port and nothing else, such as https://10.0.1.10:6443",
+		c.errorf(path, codeInvalidAPIServer, "use the form https://host:port, such as https://10.0.1.10:6443",
 			"apiServer must be an https URL with only a host and a port")
 	}
 }
@@ -149,7 +151,7 @@ func (c nameServerCheck) apiServer(path, value string) {
 // cidrHint proposes the range that was probably meant.
 func cidrHint(prefix netip.Prefix) string {
 	if prefix.IsValid() && !prefix.Addr().Is4In6() {
-		return "write " + prefix.Masked().String()
+		return "use " + prefix.Masked().String()
 	}
-	return "write the first address and the number of leading bits, such as 10.1.0.0/16 or fd00:1::/48"
+	return "use CIDR notation, such as 10.1.0.0/16 or fd00:1::/48"
 }

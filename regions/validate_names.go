@@ -30,9 +30,9 @@ func (c nameCheck) check() {
 	c.eachCluster(c.pools)
 	c.eachCluster(func(cl Cluster, _ Region, path string) {
 		if cl.Domain != "" && len(validation.IsDNS1123Subdomain(cl.Domain)) > 0 {
-			c.errorf(path+".domain", codeInvalidName, "write it as the kubelets have it (clusterDomain), such as "+ClusterDomain+
-				", or leave it out",
-				"%q is not the DNS name of a cluster", shorten(cl.Domain))
+			c.errorf(path+".domain", codeInvalidName, "use the clusterDomain from the kubelet configuration, such as "+ClusterDomain+
+				", or omit the field",
+				"%q is not a valid cluster domain", shorten(cl.Domain))
 		}
 	})
 }
@@ -41,18 +41,18 @@ func (c nameCheck) deployment() {
 	name := c.t.Metadata.Name
 	switch {
 	case name == "" && !c.written("metadata.name"):
-		c.errorf("metadata.name", codeMissingName, "write metadata: {name: NAME}", "the deployment has no name")
+		c.errorf("metadata.name", codeMissingName, "set metadata: {name: NAME}", "the deployment has no name")
 	case len(validation.IsDNS1035Label(name)) > 0:
-		c.errorf("metadata.name", codeInvalidName, "use lower-case letters, digits and hyphens, beginning with a letter (RFC 1035): the "+
-			"name is also that of a Service",
-			"%q is not a valid name for a deployment", shorten(name))
+		c.errorf("metadata.name", codeInvalidName, "use lower-case letters, digits and hyphens, starting with a letter (RFC 1035): the "+
+			"name is also used for a Service",
+			"%q is not a valid deployment name", shorten(name))
 	case len(name) > maxStatefulSetName:
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
-			"%q has %d characters; with a name this long a StatefulSet could not make pods", shorten(name), len(name))
+			"%q has %d characters; a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
 	}
 	if !c.written("spec.namespace") && strings.HasPrefix(name, "kube-") {
-		c.errorf("metadata.name", codeReservedNamespace, "choose another name, or write spec.namespace",
-			"the deployment's namespace would be %q, which Kubernetes reserves for itself", shorten(name))
+		c.errorf("metadata.name", codeReservedNamespace, "choose a different name, or set spec.namespace",
+			"the namespace would default to %q, but the prefix kube- is reserved for Kubernetes system namespaces", shorten(name))
 	}
 	c.namespace("spec.namespace", c.t.Spec.Namespace, c.written("spec.namespace"))
 }
@@ -62,7 +62,7 @@ func (c nameCheck) deployment() {
 func (c nameCheck) zone() {
 	if name := "hostmaster." + c.t.Spec.DNS.Zone; len(name) > maxDNSName {
 		c.errorf("spec.dns.zone", codeNameTooLong, fmt.Sprintf("use at most %d characters", maxDNSName-len(name)+len(c.t.Spec.DNS.Zone)),
-			"the name hostmaster.<zone> would have %d characters; DNS allows %d", len(name), maxDNSName)
+			"the DNS name hostmaster.<zone> would have %d characters; DNS allows at most %d", len(name), maxDNSName)
 	}
 }
 
@@ -72,14 +72,14 @@ func (c nameCheck) regions() {
 		path := item("spec.regions", i) + ".name"
 		c.zoneLabel(path, r.Name, "region")
 		if seen[r.Name] && r.Name != "" {
-			c.errorf(path, codeDuplicateRegion, "put all clusters of this region into one entry", "region %q is written twice",
+			c.errorf(path, codeDuplicateRegion, "put all clusters of this region into one entry", "region %q is defined twice",
 				shorten(r.Name))
 		}
 		seen[r.Name] = true
 		if size := maxServicePrefix + len(r.Name+"."+c.t.Spec.DNS.Zone); size > maxDNSName {
-			c.errorf(path, codeNameTooLong, "shorten the zone or the region's name",
-				"the names _<port>._tcp.<region>.<zone> of region %q would have up to %d characters; DNS allows %d", shorten(r.Name), size,
-				maxDNSName)
+			c.errorf(path, codeNameTooLong, "shorten dns.zone or the region name",
+				"the SRV names _<port>._tcp.<region>.<zone> of region %q would have up to %d characters; DNS allows at most %d",
+				shorten(r.Name), size, maxDNSName)
 		}
 	}
 }
@@ -97,11 +97,11 @@ func (c nameCheck) clusters() {
 		switch {
 		case cl.Name == "":
 		case twice:
-			c.errorf(path, codeDuplicateCluster, "give every cluster its own name, also across regions",
-				"cluster %q is already written in region %s", shorten(cl.Name), shorten(other))
+			c.errorf(path, codeDuplicateCluster, "cluster names must be unique across all regions",
+				"cluster %q is already defined in region %s", shorten(cl.Name), shorten(other))
 		case regions[cl.Name]:
-			c.errorf(path, codeNameCollision, fmt.Sprintf("use a name with both, such as %s-a", shorten(cl.Name)),
-				"cluster %q has the same name as a region, but both become names in the DNS zone", shorten(cl.Name))
+			c.errorf(path, codeNameCollision, fmt.Sprintf("rename the cluster, for example to %s-a", shorten(cl.Name)),
+				"cluster %q has the same name as a region, so their DNS names would collide", shorten(cl.Name))
 		}
 		if !twice {
 			seen[cl.Name] = r.Name
@@ -113,13 +113,13 @@ func (c nameCheck) clusters() {
 // name servers, _<port>._tcp for SRV.
 func (c nameCheck) zoneLabel(path, value, kind string) {
 	if value == "" {
-		c.errorf(path, codeMissingName, "write its name", "the %s has no name", kind)
+		c.errorf(path, codeMissingName, "set the name field", "the %s has no name", kind)
 		return
 	}
 	for _, prefix := range []string{"join-", "ns", "_"} {
 		if strings.HasPrefix(value, prefix) {
-			c.errorf(path, codeReservedName, "choose a name with another beginning",
-				"%s name %q begins with %s, which quorate uses for its own records in the DNS zone", kind, shorten(value), prefix)
+			c.errorf(path, codeReservedName, "choose a name with a different prefix",
+				"%s name %q starts with %s, which is reserved for quorate's own DNS records", kind, shorten(value), prefix)
 			return
 		}
 	}
@@ -132,7 +132,7 @@ func (c nameCheck) pools(cl Cluster, _ Region, path string) {
 		at := field(path+".pools", name)
 		if c.label(at, name, codeInvalidName) && len(name) > maxStatefulSetName {
 			c.errorf(at, codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
-				"%q has %d characters; with a name this long a StatefulSet could not make pods", shorten(name), len(name))
+				"%q has %d characters; a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
 		}
 	}
 	if c.t.Spec.DNS.Zone == "" {
@@ -146,7 +146,8 @@ func (c nameCheck) pools(cl Cluster, _ Region, path string) {
 		}
 	}
 	if len(longest) > maxDNSName {
-		c.errorf(path+".name", codeNameTooLong, "shorten the zone or the cluster's name",
-			"the longest replica name of cluster %q has %d characters; DNS allows %d", shorten(cl.Name), len(longest), maxDNSName)
+		c.errorf(path+".name", codeNameTooLong, "shorten dns.zone or the cluster name",
+			"the longest replica DNS name in cluster %q has %d characters; DNS allows at most %d", shorten(cl.Name), len(longest),
+			maxDNSName)
 	}
 }

@@ -18,8 +18,8 @@ func (c policyCheck) check() {
 		return
 	}
 	if c.t.Spec.Base != "" || c.t.Spec.Profile == profileGeneric {
-		c.errorf(path, codeNotForProfile, "write a NetworkPolicy into the manifests of spec.base",
-			"with spec.base, quorate does not use %s: it does not know the labels of your pods", path)
+		c.errorf(path, codeNotForProfile, "add a NetworkPolicy to the manifests under spec.base instead",
+			"%s cannot be used with spec.base: quorate does not know the labels of your pods", path)
 		return
 	}
 	c.peers(path+".clients", p.Clients)
@@ -29,8 +29,8 @@ func (c policyCheck) check() {
 	}
 	c.eachCluster(func(cl Cluster, _ Region, at string) {
 		if len(cl.PodCIDRs) == 0 {
-			c.errorf(at+".podCIDRs", codeMissingPodCIDRs, "write podCIDRs: [the address range of the cluster's pods], such as 10.1.0.0/16",
-				"the NetworkPolicy of the other clusters lets in the replicas of cluster %q by their addresses, and these are not known",
+			c.errorf(at+".podCIDRs", codeMissingPodCIDRs, "set podCIDRs to the cluster's pod CIDR ranges, such as [10.1.0.0/16]",
+				"cluster %q has no podCIDRs; the NetworkPolicies in the other clusters need them to allow traffic from its replicas",
 				shorten(cl.Name))
 		}
 	})
@@ -41,22 +41,22 @@ func (c policyCheck) peers(path string, peers []Peer) {
 		at := item(path, i)
 		switch {
 		case p.Namespace == "" && len(p.Labels) == 0 && p.CIDR == "":
-			c.errorf(at, codeInvalidPeer, "write namespace, labels or cidr", "%s names nobody", at)
+			c.errorf(at, codeInvalidPeer, "set namespace, labels or cidr", "%s is empty", at)
 		case p.CIDR != "" && (p.Namespace != "" || len(p.Labels) > 0):
-			c.errorf(at, codeInvalidPeer, "write two entries", "%s has a cidr beside a namespace or labels, but addresses and pods are "+
-				"let in separately", at)
+			c.errorf(at, codeInvalidPeer, "use two separate entries", "%s combines cidr with namespace or labels; an entry selects "+
+				"either IP addresses or pods", at)
 		}
 		if p.Namespace != "" {
 			c.label(at+".namespace", p.Namespace, codeInvalidNamespace)
 		}
 		if prefix, err := netip.ParsePrefix(p.CIDR); p.CIDR != "" && (err != nil || prefix.Masked() != prefix || prefix.Addr().Is4In6()) {
-			c.errorf(at+".cidr", codeInvalidCIDR, cidrHint(prefix), "%q is not a range of addresses", shorten(p.CIDR))
+			c.errorf(at+".cidr", codeInvalidCIDR, cidrHint(prefix), "%q is not a valid CIDR range", shorten(p.CIDR))
 		}
 		for _, key := range slices.Sorted(maps.Keys(p.Labels)) {
 			value := p.Labels[key]
 			if len(validation.IsQualifiedName(key))+len(validation.IsValidLabelValue(value)) > 0 {
-				c.errorf(at+".labels", codeInvalidPeer, "write it as the pods have it: kubectl get pods --show-labels",
-					"%s=%s is not a label", shorten(key), shorten(value))
+				c.errorf(at+".labels", codeInvalidPeer, "use a label from kubectl get pods --show-labels",
+					"%s=%s is not a valid label", shorten(key), shorten(value))
 			}
 		}
 	}

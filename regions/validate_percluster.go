@@ -31,8 +31,8 @@ func (c clusterWorkloadCheck) check() {
 func (c clusterWorkloadCheck) ownManifests(path string) {
 	for _, name := range []string{".storage", ".resources"} {
 		if c.written(path + name) {
-			c.errorf(path+name, codeNotForProfile, "write it as a patch of this cluster (patches)",
-				"with spec.base, quorate does not use %s: your own manifests say this", path+name)
+			c.errorf(path+name, codeNotForProfile, "use a patch for this cluster instead (patches)",
+				"%s cannot be used with spec.base: your own manifests define this setting", path+name)
 		}
 	}
 }
@@ -45,8 +45,8 @@ func (c clusterWorkloadCheck) ownStorage(path string, cl Cluster) {
 	case cl.Storage.ClassName != "":
 		c.storageClass(path+".className", cl.Storage.ClassName)
 	case c.t.Spec.Storage.ClassName == "" && c.someClusterHasClass():
-		c.errorf(path+".className", codeMissingStorageClass, "write storage: {className: …}, as for the other clusters",
-			"cluster %q has no StorageClass, and spec.storage.className names none for all", shorten(cl.Name))
+		c.errorf(path+".className", codeMissingStorageClass, "set storage: {className: …} for this cluster, as for the others",
+			"cluster %q has no StorageClass, and spec.storage.className is not set", shorten(cl.Name))
 	}
 }
 
@@ -75,8 +75,8 @@ func (c clusterWorkloadCheck) mergedResources(path string, cl Cluster) {
 		if limited {
 			at = path + ".limits"
 		}
-		c.errorf(field(at, name), codeRequestsOverLimits, "write both for this cluster",
-			"in cluster %q the request for %s, %s, is more than its limit %s: one of them is that of all clusters", shorten(cl.Name),
-			shorten(name), &request, &limit)
+		c.errorf(field(at, name), codeRequestsOverLimits, "set both the request and the limit for this cluster",
+			"in cluster %q, the %s request (%s) exceeds the limit (%s); one of the two is inherited from spec.resources",
+			shorten(cl.Name), shorten(name), &request, &limit)
 	}
 }

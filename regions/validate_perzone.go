@@ -18,15 +18,16 @@ func (c zoneSetCheck) check() {
 		if s.Profile == profileGeneric {
 			whose = "profile " + profileGeneric
 		}
-		c.errorf("spec.locality.zone", codeNotSupportedYet, "write locality.zone: none; pin your own StatefulSets to zones in spec.base, "+
-			"and list them under pools",
-			"%s brings its own StatefulSets, and quorate does not divide them by zones", whose)
+		c.errorf("spec.locality.zone", codeNotSupportedYet, "set locality.zone: none; pin your StatefulSets to availability zones in "+
+			"spec.base, and list them under pools",
+			"%s uses your own StatefulSets, which quorate cannot split by availability zone", whose)
 		return
 	}
 	c.eachCluster(func(cl Cluster, _ Region, path string) {
 		if len(cl.Zones) == 0 && !c.isBroken(path+".zones") {
-			c.errorf(path+".zones", codeZonesRequired, "write zones: with the label topology.kubernetes.io/zone of its nodes",
-				"cluster %q lists no zones, but locality.zone %s makes a StatefulSet for each zone", shorten(cl.Name), zoneBySet)
+			c.errorf(path+".zones", codeZonesRequired, "set zones to the values of the node label topology.kubernetes.io/zone",
+				"cluster %q lists no availability zones, but locality.zone %s creates one StatefulSet per zone", shorten(cl.Name),
+				zoneBySet)
 		}
 		for i, zone := range cl.Zones {
 			c.setName(item(path+".zones", i), zone)
@@ -41,13 +42,13 @@ func (c zoneSetCheck) setName(path, zone string) {
 	name := c.t.zonePool(zone)
 	switch {
 	case len(validation.IsDNS1123Label(zone)) > 0:
-		c.errorf(path, codeInvalidZone, "the zone becomes part of a StatefulSet's name, so only lower-case letters, digits and hyphens "+
-			"are allowed (RFC 1123); otherwise use locality.zone podLabel on Kubernetes 1.35 or newer, or none",
-			"zone %q cannot be part of a StatefulSet's name, but locality.zone %s makes a StatefulSet for each zone", shorten(zone),
-			zoneBySet)
+		c.errorf(path, codeInvalidZone, "use only lower-case letters, digits and hyphens (RFC 1123); otherwise set locality.zone to "+
+			"podLabel (Kubernetes 1.35 or newer) or none",
+			"availability zone %q cannot be used in a StatefulSet name, and locality.zone %s names each StatefulSet after its zone",
+			shorten(zone), zoneBySet)
 	case len(name) > maxStatefulSetName:
 		c.errorf(path, codeNameTooLong, fmt.Sprintf("shorten metadata.name to at most %d characters", maxStatefulSetName-len(zone)-1),
-			"the StatefulSet of zone %q would be named %q, which has %d characters; with more than %d it could not make pods",
-			zone, shorten(name), len(name), maxStatefulSetName)
+			"the StatefulSet for availability zone %q would be named %q, which has %d characters; with more than %d it cannot create "+
+				"pods", zone, shorten(name), len(name), maxStatefulSetName)
 	}
 }

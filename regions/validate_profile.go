@@ -16,13 +16,12 @@ func (c profileCheck) check() {
 	s := c.t.Spec
 	switch {
 	case s.Profile == "":
-		c.errorf("spec.profile", codeMissingProfile, "write one of: "+strings.Join(ProfileNames(), ", "), "spec.profile is missing")
+		c.errorf("spec.profile", codeMissingProfile, "use one of: "+strings.Join(ProfileNames(), ", "), "spec.profile is missing")
 	case strings.HasPrefix(s.Profile, ".") || strings.HasPrefix(s.Profile, "/"):
-		c.errorf("spec.profile", codeNotSupportedYet, "use profile generic with base: your own kustomize directory",
-			"quorate does not support profiles of your own (%s) yet", shorten(s.Profile))
+		c.errorf("spec.profile", codeNotSupportedYet, "use profile generic, and set base to your own kustomize directory",
+			"custom profiles (%s) are not supported yet", shorten(s.Profile))
 	case !slices.Contains(ProfileNames(), s.Profile):
-		c.errorf("spec.profile", codeUnknownProfile, suggest(s.Profile, ProfileNames()), "no built-in profile is named %q",
-			shorten(s.Profile))
+		c.errorf("spec.profile", codeUnknownProfile, suggest(s.Profile, ProfileNames()), "unknown profile %q", shorten(s.Profile))
 	case s.Profile == profileGeneric:
 		c.userManifests()
 	case s.Base != "" && c.t.database().Topology.OwnBase:
@@ -33,14 +32,13 @@ func (c profileCheck) check() {
 	c.advertisedNames()
 	c.oneOf("spec.dataChecks", s.DataChecks, dataCheckModes())
 	if s.DataChecks == DataChecksEnabled && !ChecksData(s.Profile) {
-		c.errorf("spec.dataChecks", codeNotForProfile, "remove dataChecks", "with profile %s, quorate cannot turn such checks on",
-			s.Profile)
+		c.errorf("spec.dataChecks", codeNotForProfile, "remove dataChecks", "profile %s does not support dataChecks", s.Profile)
 	}
 	c.oneOf("spec.scaleInProtection", s.ScaleInProtection, scaleInProtectionModes())
 	c.oneOf("spec.membership", s.Membership, memberships())
 	if s.Membership != "" && !c.t.ListsMembers() {
-		c.errorf("spec.membership", codeNotForProfile, "remove membership", "with profile %s, replicas start without a list of members",
-			s.Profile)
+		c.errorf("spec.membership", codeNotForProfile, "remove membership", "profile %s does not support membership: its replicas start "+
+			"without a member list", s.Profile)
 	}
 	c.spread()
 	c.podSecurity()
@@ -54,8 +52,8 @@ func (c profileCheck) podSecurity() {
 	c.oneOf(path, s.PodSecurity, podSecurityModes())
 	if s.Base != "" && (s.PodSecurity == PodSecurityRestricted || s.PodSecurity == PodSecurityOpenShift &&
 		c.t.NameServerInCluster() == nil) {
-		c.errorf(path, codeNotForProfile, "write the securityContext in the manifests of spec.base",
-			"with spec.base, quorate does not use %s: your own manifests say as whom the pods run", path)
+		c.errorf(path, codeNotForProfile, "set the securityContext in the manifests under spec.base instead",
+			"%s cannot be used with spec.base: your own manifests define the pods' securityContext", path)
 	}
 }
 
@@ -64,15 +62,16 @@ func (c profileCheck) builtInManifests() {
 	s := c.t.Spec
 	if s.Base != "" {
 		c.errorf("spec.base", codeNotSupportedYet, "remove base, or use profile generic",
-			"quorate does not support a base of your own with profile %s yet", s.Profile)
+			"profile %s does not support your own manifests (spec.base) yet", s.Profile)
 	}
 	if s.Container != "" {
-		c.errorf("spec.container", codeNotForProfile, "remove container; it is only for profile generic",
-			"profile %s already knows its container", s.Profile)
+		c.errorf("spec.container", codeNotForProfile, "remove container; it only applies to profile generic",
+			"profile %s already defines the database container", s.Profile)
 	}
 	c.eachCluster(func(cl Cluster, _ Region, path string) {
 		if c.written(path + ".pools") {
-			c.errorf(path+".pools", codeNotForProfile, "write replicas instead", "profile %s has only one pool", s.Profile)
+			c.errorf(path+".pools", codeNotForProfile, "use replicas instead", "profile %s does not support pools: it has a single "+
+				"pool", s.Profile)
 		}
 	})
 }
@@ -80,14 +79,14 @@ func (c profileCheck) builtInManifests() {
 func (c profileCheck) userManifests() {
 	s := c.t.Spec
 	if s.Base == "" {
-		c.errorf("spec.base", codeMissingBase, "write base: the path of your kustomize directory",
-			"profile generic needs your own manifests")
+		c.errorf("spec.base", codeMissingBase, "set base to the path of your kustomize directory",
+			"profile generic requires your own manifests (spec.base)")
 	}
 	c.basePath()
 	for _, path := range []string{"spec.storage", "spec.resources"} {
 		if c.written(path) {
-			c.errorf(path, codeNotForProfile, "write it in the manifests of spec.base",
-				"with profile generic, quorate does not use %s: your own manifests say this", path)
+			c.errorf(path, codeNotForProfile, "set it in the manifests under spec.base instead",
+				"%s cannot be used with profile generic: your own manifests define this setting", path)
 		}
 	}
 }
@@ -96,13 +95,12 @@ func (c profileCheck) userManifests() {
 // on the machine or the network.
 func (c profileCheck) basePath() {
 	base := c.t.Spec.Base
-	hint := "write a path relative to the topology file, such as ./base"
+	hint := "use a path relative to the topology file, such as ./base"
 	switch {
 	case strings.HasPrefix(base, "/"):
-		c.errorf("spec.base", codeInvalidBase, hint, "base %q is an absolute path, which differs between machines", shorten(base))
+		c.errorf("spec.base", codeInvalidBase, hint, "base %q is an absolute path, which is not portable between machines", shorten(base))
 	case strings.Contains(base, "://"), strings.Contains(base, "@"), strings.Contains(base, "?"):
-		c.errorf("spec.base", codeInvalidBase, hint, "base %q is not on this machine, so its content could change without notice",
-			shorten(base))
+		c.errorf("spec.base", codeInvalidBase, hint, "base %q is remote, so its content could change without notice", shorten(base))
 	case strings.ContainsAny(base, "\\\x00\n"):
 		c.errorf("spec.base", codeInvalidBase, hint+", with forward slashes", "base %q is not a valid path", shorten(base))
 	}
@@ -115,14 +113,14 @@ func (c profileCheck) profileOverBase() {
 	c.basePath()
 	for _, path := range []string{"spec.storage", "spec.resources"} {
 		if c.written(path) {
-			c.errorf(path, codeNotForProfile, "write it in the manifests of spec.base",
-				"with spec.base, quorate does not use %s: your own manifests say this", path)
+			c.errorf(path, codeNotForProfile, "set it in the manifests under spec.base instead",
+				"%s cannot be used with spec.base: your own manifests define this setting", path)
 		}
 	}
 	if s.TLS.Mode == "" {
-		c.errorf("spec.tls.mode", codeTLSRequired, "write tls: {mode: secret} where your manifests give the database certificates, or "+
-			"tls: {mode: disabled}",
-			"the topology must say whether the replicas have certificates, since the commands of profile %s need to know", s.Profile)
+		c.errorf("spec.tls.mode", codeTLSRequired, "set tls: {mode: secret} if your manifests provide the database's certificates, "+
+			"otherwise tls: {mode: disabled}",
+			"tls.mode is required with spec.base, because the commands of profile %s depend on whether the replicas use TLS", s.Profile)
 	}
 }
 
@@ -135,13 +133,13 @@ func (c profileCheck) advertisedNames() {
 	}
 	if s.Base == "" || !c.t.database().Topology.OwnBase {
 		c.errorf(path, codeNotForProfile, "remove advertised",
-			"advertised is only for profile %s with a base of your own; other replicas are known by their names in the zone",
-			strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
+			"advertised is only supported for profile %s with your own manifests (spec.base); otherwise replicas advertise their names "+
+				"in the DNS zone", strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
 		return
 	}
 	if !strings.Contains(s.Advertised, "{pod}") || len(validation.IsDNS1123Subdomain(advertisedName(s.Advertised, "pod",
 		Cluster{Name: "cluster", Namespace: "namespace"}))) > 0 {
-		c.errorf(path, codeInvalidName, "write it as {pod}."+s.Profile+".{namespace}.svc."+ClusterDomain, "%q does not name each replica",
-			shorten(s.Advertised))
+		c.errorf(path, codeInvalidName, "include {pod}, as in {pod}."+s.Profile+".{namespace}.svc."+ClusterDomain,
+			"%q does not expand to a valid, unique DNS name for each replica", shorten(s.Advertised))
 	}
 }

@@ -22,8 +22,8 @@ type updateCheck struct{ checker }
 
 func (c updateCheck) check(path string, p RFC2136Publisher) {
 	if p.Server == "" && !c.written(path+".server") {
-		c.errorf(path, codeInvalidPublisher, `write server: host:port of the primary name server, such as "10.0.0.53:53"`,
-			"%s does not say which server to update", path)
+		c.errorf(path, codeInvalidPublisher, "set server to the host:port of the primary DNS server, such as \"10.0.0.53:53\"",
+			"%s does not specify the DNS server to update", path)
 	} else {
 		c.address(path+".server", p.Server)
 	}
@@ -45,10 +45,12 @@ func (c updateCheck) algorithm(path, value string) {
 			c.supported(path, value, keyAlgorithms(), keyAlgorithms()...)
 		}
 	case algorithmMD5, "hmac-md5.sig-alg.reg.int", "hmac-md5.sig-alg.reg.int.":
-		c.errorf(path, codeRefusedAlgorithm, "make a key with "+defaultAlgorithm+", for example: tsig-keygen -a "+defaultAlgorithm+" NAME",
-			"keys with %s are refused, since MD5 is broken", algorithmMD5)
+		c.errorf(path, codeRefusedAlgorithm, "create a TSIG key with "+defaultAlgorithm+", for example: tsig-keygen -a "+
+			defaultAlgorithm+" NAME",
+			"TSIG algorithm %s is not allowed, because MD5 is insecure", algorithmMD5)
 	case algorithmSHA1:
-		c.warnf(path, codeWeakAlgorithm, "make a key with "+defaultAlgorithm, "%s is no longer recommended", algorithmSHA1)
+		c.warnf(path, codeWeakAlgorithm, "create a TSIG key with "+defaultAlgorithm, "TSIG algorithm %s is no longer recommended",
+			algorithmSHA1)
 	default:
 		c.supported(path, value, keyAlgorithms(), keyAlgorithms()...)
 	}
@@ -59,10 +61,10 @@ func (c updateCheck) zone(path, zone string) {
 	switch {
 	case own == "" || c.has(codeInvalidDNSZone): // already reported
 	case !isZone(zone):
-		c.errorf(path, codePublisherZone, "write it in lower case without a final dot", "%q is not a valid DNS zone", shorten(zone))
+		c.errorf(path, codePublisherZone, "use lower case, without a trailing dot", "%q is not a valid DNS zone", shorten(zone))
 	case zone != own && !strings.HasSuffix(own, "."+zone):
-		c.errorf(path, codePublisherZone, "write spec.dns.zone or a parent of it", "the replicas' names are in %s, which is not in zone %s",
-			shorten(own), shorten(zone))
+		c.errorf(path, codePublisherZone, "use spec.dns.zone or one of its parent zones", "the replicas' DNS names are in %s, which is "+
+			"not inside DNS zone %s", shorten(own), shorten(zone))
 	}
 }
 
@@ -74,7 +76,7 @@ func (c updateCheck) oneWriterEach(path string, p RFC2136Publisher) {
 			return
 		}
 		if other.RFC2136 != nil && other.RFC2136.Server == p.Server && p.Server != "" {
-			c.errorf(path, codeInvalidPublisher, "keep one of the two", "%s already updates this server", at)
+			c.errorf(path, codeInvalidPublisher, "remove one of the two", "%s already updates this DNS server", at)
 			return
 		}
 	}
@@ -84,23 +86,24 @@ func (c updateCheck) oneWriterEach(path string, p RFC2136Publisher) {
 func (c updateCheck) key(path, prefix, name, file, env string) {
 	at := path + "." + prefix
 	if name == "" {
-		c.errorf(at+"Name", codeInvalidKey, "write "+prefix+"Name: the key's name on the server", "%sName is missing", prefix)
+		c.errorf(at+"Name", codeInvalidKey, "set "+prefix+"Name to the name of the TSIG key on the DNS server", "%sName is missing", prefix)
 	} else if !regexp.MustCompile(patternKeyName).MatchString(name) || len(name) > maxDNSName || longLabel(strings.TrimSuffix(name, ".")) {
-		c.errorf(at+"Name", codeInvalidKey, "write the key's name on the server, such as quorate.", "%q is not a valid name for a key",
-			shorten(name))
+		c.errorf(at+"Name", codeInvalidKey, "use the name of the TSIG key on the DNS server, such as quorate.",
+			"%q is not a valid TSIG key name", shorten(name))
 	}
 	switch {
 	case file != "" && env != "":
-		c.errorf(at+"Env", codeInvalidKey, "keep one of the two", "%sFile and %sEnv both name a place of the secret", prefix, prefix)
+		c.errorf(at+"Env", codeInvalidKey, "remove one of the two", "%sFile and %sEnv are mutually exclusive", prefix, prefix)
 	case file == "" && env == "":
-		c.errorf(at+"File", codeInvalidKey, "write "+prefix+"File: ./tsig.key, or "+prefix+"Env: the name of an environment variable",
-			"the topology does not say where the secret of the key is")
+		c.errorf(at+"File", codeInvalidKey, "set "+prefix+"File to a file such as ./tsig.key, or "+prefix+"Env to the name of an "+
+			"environment variable",
+			"no source is set for the secret of the TSIG key")
 	case env != "" && !regexp.MustCompile(patternVariable).MatchString(env):
-		c.errorf(at+"Env", codeInvalidKey, "write the name of an environment variable, such as QUORATE_TSIG_KEY; never the secret",
-			"%sEnv is not the name of an environment variable", prefix)
+		c.errorf(at+"Env", codeInvalidKey, "use the name of an environment variable, such as QUORATE_TSIG_KEY; never put the secret "+
+			"itself in the topology",
+			"%sEnv is not a valid environment variable name", prefix)
 	case file != "" && (strings.ContainsRune(file, 0) || slashpath.Base(file) == "." || strings.HasSuffix(file, "/")):
-		c.errorf(at+"File", codeInvalidKey, "write the path of a file, relative to the topology file", "%q is not the path of a file",
-			shorten(file))
+		c.errorf(at+"File", codeInvalidKey, "use a file path relative to the topology file", "%q is not a valid file path", shorten(file))
 	}
 }
 
@@ -110,14 +113,15 @@ func (c updateCheck) reverseZones(path string, zones []string) {
 		switch {
 		case isClassless(zone):
 			c.errorf(item(path, i), codeInvalidReverseZone,
-				"write the zone of the whole /24, such as 2.0.192.in-addr.arpa, if your server has it; otherwise remove this zone, and "+
-					"let whoever has that zone write the PTR records",
-				"%q is a classless zone (RFC 2317), but the names of addresses belong to the zone of the whole /24", shorten(zone))
+				"use the reverse zone of the whole /24, such as 2.0.192.in-addr.arpa, if your DNS server hosts it; otherwise remove "+
+					"this entry and have the owner of that zone add the PTR records",
+				"%q is a classless reverse zone (RFC 2317), but the addresses' reverse DNS names belong to the zone of the whole /24",
+				shorten(zone))
 		case !isReverseZone(zone):
-			c.errorf(item(path, i), codeInvalidReverseZone, "write the zone that your server has, such as "+
-				"1.10.in-addr.arpa for 10.1.0.0/16", "%q is not a reverse zone", shorten(zone))
+			c.errorf(item(path, i), codeInvalidReverseZone, "use a reverse zone that your DNS server hosts, such as 1.10.in-addr.arpa "+
+				"for 10.1.0.0/16", "%q is not a reverse DNS zone", shorten(zone))
 		case seen[zone]:
-			c.errorf(item(path, i), codeInvalidReverseZone, "list it once", "%s is listed twice", zone)
+			c.errorf(item(path, i), codeInvalidReverseZone, "remove the duplicate", "%s is listed twice", zone)
 		}
 		seen[zone] = true
 	}

@@ -12,17 +12,17 @@ func (c rolloutCheck) check() {
 	r := c.t.Spec.Rollout
 	c.order(r.Order)
 	if r.MaxUnavailable < 1 {
-		c.errorf("spec.rollout.maxUnavailable", codeInvalidMaxUnavailable, "write a whole number from 1",
-			"with maxUnavailable %d no replica could ever be updated", r.MaxUnavailable)
+		c.errorf("spec.rollout.maxUnavailable", codeInvalidMaxUnavailable, "use an integer of 1 or more",
+			"maxUnavailable %d would not allow any replica to be updated", r.MaxUnavailable)
 	}
 	if r.Canary.Replicas < 0 {
-		c.errorf("spec.rollout.canary.replicas", codeInvalidCanary, "write 1, or 0 for no canary",
-			"the number of canary replicas cannot be %d", r.Canary.Replicas)
+		c.errorf("spec.rollout.canary.replicas", codeInvalidCanary, "use 1, or 0 for no canary",
+			"%d is not a valid number of canary replicas", r.Canary.Replicas)
 	}
 	if total := len(c.replicas()); total > 0 && r.Canary.Replicas > total {
-		c.errorf("spec.rollout.canary.replicas", codeInvalidCanary, "write a smaller number, such as 1: the canary is the first part of "+
-			"an update",
-			"the canary has %d replicas, but all clusters together have only %d", r.Canary.Replicas, total)
+		c.errorf("spec.rollout.canary.replicas", codeInvalidCanary, "use a smaller number, such as 1: canary replicas are updated "+
+			"before the rest",
+			"canary.replicas is %d, but the total number of replicas is only %d", r.Canary.Replicas, total)
 	}
 	c.duration("spec.rollout.soak", r.Soak, 0)
 	c.duration("spec.rollout.timeout", r.Timeout, time.Second)
@@ -49,21 +49,22 @@ func (c rolloutCheck) window(at string, w Window) {
 		c.oneOf(item(at+".days", i), day, weekdays())
 	}
 	if _, err := time.Parse(clockForm, w.From); w.From == endOfDay {
-		c.errorf(at+".from", codeInvalidWindow, "write 00:00, and list the following day in days", "a window cannot start at %s", endOfDay)
+		c.errorf(at+".from", codeInvalidWindow, "use 00:00, and list the following day in days",
+			"a maintenance window cannot start at %s", endOfDay)
 	} else if err != nil {
-		c.errorf(at+".from", codeInvalidWindow, "write hours and minutes, such as 22:00", "%q is not a time of day", shorten(w.From))
+		c.errorf(at+".from", codeInvalidWindow, "use HH:MM, such as 22:00", "%q is not a valid time of day", shorten(w.From))
 	}
 	if _, err := parseWindowEnd(w.To); err != nil {
-		c.errorf(at+".to", codeInvalidWindow, "write hours and minutes, such as 04:00, or 24:00 for midnight", "%q is not a time of day",
+		c.errorf(at+".to", codeInvalidWindow, "use HH:MM, such as 04:00, or 24:00 for midnight", "%q is not a valid time of day",
 			shorten(w.To))
 	}
-	const hint = "write a name such as Europe/Berlin, or remove timeZone for UTC"
+	const hint = "use an IANA name such as Europe/Berlin, or remove timeZone to use UTC"
 	switch _, err := time.LoadLocation(w.TimeZone); {
 	case err != nil:
-		c.errorf(at+".timeZone", codeInvalidWindow, hint, "there is no time zone %q", shorten(w.TimeZone))
+		c.errorf(at+".timeZone", codeInvalidWindow, hint, "unknown time zone %q", shorten(w.TimeZone))
 	case IsLocalZone(w.TimeZone):
-		c.warnf(at+".timeZone", codeLocalTimeZone, hint, "time zone %s is another one on each machine, such as a laptop and a pipeline",
-			w.TimeZone)
+		c.warnf(at+".timeZone", codeLocalTimeZone, hint, "time zone %s depends on the machine that runs quorate, so it can differ "+
+			"between a laptop and a CI pipeline", w.TimeZone)
 	}
 }
 
@@ -71,17 +72,17 @@ func (c rolloutCheck) window(at string, w Window) {
 func (c rolloutCheck) backup(r Rollout) {
 	const command = "spec.rollout.backupCommand"
 	if c.written(command) && (len(r.BackupCommand) == 0 || r.BackupCommand[0] == "") {
-		c.errorf(command, codeInvalidCommand, "write the program and its arguments as a list, such as [./last-backup.sh]",
-			"backupCommand names no program")
+		c.errorf(command, codeInvalidCommand, "list the program and its arguments, such as [./last-backup.sh]",
+			"backupCommand does not specify a program")
 	}
 	if !c.written("spec.rollout.requireBackup") {
 		return
 	}
 	c.duration("spec.rollout.requireBackup", r.RequireBackup, time.Minute)
 	if len(r.BackupCommand) == 0 && c.t.database().Hooks.Backup == nil {
-		c.errorf("spec.rollout.requireBackup", codeNotForProfile, "name a command that prints when the latest backup ended: "+
-			"rollout.backupCommand",
-			"with profile %s, quorate does not know how to ask the database for its latest backup", shorten(c.t.Spec.Profile))
+		c.errorf("spec.rollout.requireBackup", codeNotForProfile, "set rollout.backupCommand to a command that prints when the latest "+
+			"backup finished",
+			"profile %s cannot query the database for its latest backup", shorten(c.t.Spec.Profile))
 	}
 }
 
@@ -89,7 +90,7 @@ func (c rolloutCheck) finalizeAfter(after string) {
 	c.duration("spec.rollout.finalizeAfter", after, 0)
 	if c.t.database().Upgrade.Finalization == nil {
 		c.errorf("spec.rollout.finalizeAfter", codeNotForProfile, "remove finalizeAfter",
-			"with profile %s, quorate does not know how to wait with the last part of an upgrade", shorten(c.t.Spec.Profile))
+			"profile %s does not support deferring the finalisation of an upgrade", shorten(c.t.Spec.Profile))
 	}
 }
 
@@ -113,7 +114,7 @@ func (c rolloutCheck) order(order []string) {
 		at := item("spec.rollout.order", i)
 		switch {
 		case !slices.Contains(known, name):
-			c.errorf(at, codeOrderUnknownRegion, suggest(name, known), "rollout.order names region %q, which is not in the topology",
+			c.errorf(at, codeOrderUnknownRegion, suggest(name, known), "rollout.order lists region %q, which is not in the topology",
 				shorten(name))
 		case seen[name] && c.written("spec.rollout.order"):
 			c.errorf(at, codeOrderRepeatsRegion, "list each region once", "rollout.order lists region %q twice", shorten(name))
@@ -122,8 +123,8 @@ func (c rolloutCheck) order(order []string) {
 	}
 	for _, name := range known {
 		if !seen[name] && name != "" {
-			c.errorf("spec.rollout.order", codeOrderMissesRegion, "add it at its place, or remove rollout.order to take the regions in "+
-				"the order of the file",
+			c.errorf("spec.rollout.order", codeOrderMissesRegion, "add the region to rollout.order, or remove rollout.order to update "+
+				"regions in the order of the file",
 				"rollout.order does not list region %q", shorten(name))
 			seen[name] = true
 		}
@@ -139,7 +140,7 @@ func (c rolloutCheck) approve(regions []string) {
 	for i, name := range regions {
 		if !slices.Contains(known, name) {
 			c.errorf(item("spec.rollout.approve", i), codeOrderUnknownRegion, suggest(name, known),
-				"rollout.approve names region %q, which is not in the topology", shorten(name))
+				"rollout.approve lists region %q, which is not in the topology", shorten(name))
 		}
 	}
 }

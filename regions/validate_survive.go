@@ -15,8 +15,8 @@ func (c survivalCheck) check() {
 	c.oneOf("spec.survive.model", string(s.Model), modelValues())
 	c.model()
 	if c.written("spec.survive.voters") && s.Voters < 1 {
-		c.errorf("spec.survive.voters", codeInvalidVoters, "write the number of members in a quorum group, such as 3 or 5",
-			"the number of voters cannot be %d", s.Voters)
+		c.errorf("spec.survive.voters", codeInvalidVoters, "use the number of members in a quorum group, such as 3 or 5",
+			"%d is not a valid number of voters", s.Voters)
 	}
 	if s.Model == ModelNone {
 		c.noModel()
@@ -44,8 +44,8 @@ func (c survivalCheck) model() {
 		}
 	default:
 		if s.Model != "" && s.Model != own && slices.Contains(modelValues(), string(s.Model)) {
-			c.errorf("spec.survive.model", codeModelMismatch, "remove model; the profile brings its own",
-				"profile %s has model %s, so it cannot be %s", c.t.Spec.Profile, own, s.Model)
+			c.errorf("spec.survive.model", codeModelMismatch, "remove model; the profile defines it",
+				"profile %s uses model %s, so survive.model cannot be %s", c.t.Spec.Profile, own, s.Model)
 		}
 		s.Model = own
 	}
@@ -60,17 +60,17 @@ func (c survivalCheck) noModel() {
 		promise *Failure
 	}{{"spec.survive.failure", &s.Failure}, {"spec.survive.whileUpdating", &s.WhileUpdating}} {
 		if slices.Contains(Failures(), *p.promise) {
-			c.errorf(p.path, codeModelRequired, "write survive.model: quorum-group if all replicas vote in one group; otherwise write "+
-				"none as the promise",
-				"%s is %s, but survive.model does not say how the database survives a failure", p.path, *p.promise)
+			c.errorf(p.path, codeModelRequired, "set survive.model: quorum-group if all replicas vote in one group; otherwise set the "+
+				"survival goal to none",
+				"%s is %s, but fault tolerance cannot be computed without survive.model", p.path, *p.promise)
 		}
 		if *p.promise == "" {
 			*p.promise = FailureNone
 		}
 	}
 	if len(c.items) == before && !c.written("spec.survive.model") {
-		c.notef("spec.survive.model", codeNothingPromised, "write survive.model: quorum-group if all replicas vote in one group",
-			"no failure is promised: quorate only keeps to maxUnavailable, since it does not know the quorum of this database")
+		c.notef("spec.survive.model", codeNothingPromised, "set survive.model: quorum-group if all replicas vote in one group",
+			"no survival goal is enforced: quorate does not know this database's quorum rules, so it only enforces maxUnavailable")
 	}
 }
 
@@ -94,19 +94,19 @@ func (c survivalCheck) voters(total int) bool {
 	path := "spec.survive.voters"
 	switch {
 	case s.Model == ModelQuorumGroup && s.Voters != total:
-		c.errorf(path, codeVotersMismatch, "remove voters, or write "+fmt.Sprint(total),
-			"with model %s every replica votes: there are %d voters, not %d", ModelQuorumGroup, total, s.Voters)
+		c.errorf(path, codeVotersMismatch, "remove voters, or set it to "+fmt.Sprint(total),
+			"with model %s, every replica votes: there are %d voters, not %d", ModelQuorumGroup, total, s.Voters)
 		return false
 	case s.Model == ModelQuorumGroup && total%2 == 0:
 		c.warnf("spec.regions", codeEvenVoters, fmt.Sprintf("use %d or %d replicas", total-1, total+1),
-			"%d voters survive no more losses than %d", total, total-1)
+			"%d voters tolerate no more failures than %d", total, total-1)
 	case s.Model == ModelRanges && s.Voters%2 == 0:
-		c.errorf(path, codeInvalidVoters, fmt.Sprintf("write %d or %d", s.Voters-1, s.Voters+1),
-			"%d voters: an even number survives no more losses than the odd number below it", s.Voters)
+		c.errorf(path, codeInvalidVoters, fmt.Sprintf("use %d or %d", s.Voters-1, s.Voters+1),
+			"%d voters is an even number, which tolerates no more failures than one voter fewer", s.Voters)
 		return false
 	case s.Model == ModelRanges && s.Voters > total:
 		c.errorf(path, codeVotersOverReplicas, fmt.Sprintf("use at least %d replicas, or fewer voters", s.Voters),
-			"a range with %d voters needs as many replicas, but there are only %d", s.Voters, total)
+			"%d voters per range require at least that many replicas, but the topology has only %d", s.Voters, total)
 		return false
 	}
 	return true
@@ -118,7 +118,7 @@ func (c survivalCheck) atRest() {
 	layout := DeclaredLayout(c.t)
 	if s.Failure != FailureNone && !layout.Exposure(nil).Survives[s.Failure] {
 		c.errorf("spec.survive.failure", codePromiseNotKept, promiseHint(c).text(layout, s.Failure, 0),
-			"this layout does not survive the loss of a %s: %s", s.Failure, promiseHint(c).reason(layout, s.Failure))
+			"this layout does not tolerate the loss of one %s: %s", s.Failure, promiseHint(c).reason(layout, s.Failure))
 	}
 	if c.t.Spec.Locality.Zone == zoneByPodLabel {
 		c.undeclaredZones()
@@ -134,9 +134,9 @@ func (c survivalCheck) undeclaredZones() {
 	}
 	c.eachCluster(func(cl Cluster, r Region, path string) {
 		if len(cl.Zones) == 0 && members[r.Name] > 1 {
-			c.warnf(path+".zones", codeZonesNotDeclared, "write zones: with the zones of its nodes",
-				"cluster %q lists no zones, so quorate counts all replicas of region %s as if they were in one zone", shorten(cl.Name),
-				shorten(r.Name))
+			c.warnf(path+".zones", codeZonesNotDeclared, "set zones to the availability zones of the cluster's nodes",
+				"cluster %q lists no availability zones, so quorate assumes that all replicas in region %s are in one zone",
+				shorten(cl.Name), shorten(r.Name))
 		}
 	})
 }
@@ -153,12 +153,13 @@ func (c survivalCheck) whileUpdating() {
 	if s.WhileUpdating == "" {
 		s.WhileUpdating = exposure.Strongest()
 		c.notef("spec.survive.whileUpdating", codePromiseComputed, "",
-			"survive.whileUpdating is not written; quorate computed: %s. With %s down %s", s.WhileUpdating, replicas(down), exposure)
+			"survive.whileUpdating is not set and defaults to %s: with %s down, the database %s", s.WhileUpdating, replicas(down), exposure)
 		return
 	}
 	if s.WhileUpdating != FailureNone && !exposure.Survives[s.WhileUpdating] {
 		c.errorf("spec.survive.whileUpdating", codeUpdatePromiseNotKept, promiseHint(c).text(layout, s.WhileUpdating, down),
-			"with %s down, the loss of a %s would cost the quorum: %s", replicas(down), s.WhileUpdating, exposure)
+			"this layout does not tolerate the loss of one %s during an update: with %s down, the database %s", s.WhileUpdating,
+			replicas(down), exposure)
 	}
 }
 
@@ -167,13 +168,13 @@ func (c survivalCheck) whileUpdating() {
 func (c survivalCheck) updatesStop(l Layout, down int) {
 	for fewer := down - 1; fewer >= 1; fewer-- {
 		if l.WorstExposure(fewer).Available() {
-			c.errorf("spec.rollout.maxUnavailable", codeMaxUnavailableQuorum, fmt.Sprintf("write at most %d", fewer),
-				"with %s down the quorum is already lost", replicas(down))
+			c.errorf("spec.rollout.maxUnavailable", codeMaxUnavailableQuorum, fmt.Sprintf("set maxUnavailable to at most %d", fewer),
+				"the database loses quorum with %s down", replicas(down))
 			return
 		}
 	}
 	c.warnf("spec.rollout.maxUnavailable", codeUpdatesStopService, "add replicas",
-		"the quorum is lost while one replica is down, so every update will be refused")
+		"the database loses quorum when one replica is down, so every update will be refused")
 }
 
 // computePromise fills in survive.failure, if it is not written, with the strongest failure that the declared layout survives,
@@ -200,12 +201,12 @@ func (c survivalCheck) computePromise(total int) {
 		}
 	}
 	s.Voters = voters(s.Failure)
-	c.notef("spec.survive.failure", codePromiseComputed, "write it in the file, so that a later change of the layout cannot lower it",
-		"survive.failure is not written; quorate computed: %s, with %s", s.Failure, counted(s.Voters, "voter"))
+	c.notef("spec.survive.failure", codePromiseComputed, "set it explicitly, so that a later layout change cannot silently lower it",
+		"survive.failure is not set and defaults to %s, with %s", s.Failure, counted(s.Voters, "voter"))
 }
 
 // RepairFor returns the beginning of the hint that names the smallest change by which a layout could promise to survive a failure.
-func RepairFor(want Failure) string { return "to promise " + string(want) + ": " }
+func RepairFor(want Failure) string { return "to tolerate the loss of one " + string(want) + ", " }
 
 // replicas returns a number of replicas in words.
 func replicas(n int) string { return counted(n, "replica") }

@@ -11,8 +11,8 @@ import (
 func (c checker) security() {
 	switch mode := c.t.Spec.TLS.Mode; {
 	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.database().Certificates.Optional && !Spreads(c.t):
-		c.errorf("spec.tls.mode", codeNotSupportedYet, "write mode: "+tlsDisabled+" and spread: "+SpreadEnabled+" first, and apply that",
-			"with a base of your own, tls.mode %s needs replicas that have their names in the zone", mode)
+		c.errorf("spec.tls.mode", codeNotSupportedYet, "first apply the topology with mode: "+tlsDisabled+" and spread: "+SpreadEnabled,
+			"with your own manifests (spec.base), tls.mode %s requires replicas that use their names in the DNS zone (spec.spread)", mode)
 	case mode != "":
 		c.supported("spec.tls.mode", mode, tlsModes(), c.t.securityBuilt()...)
 	}
@@ -31,14 +31,14 @@ func (c checker) certificatesNeeded() {
 	switch {
 	case needed != CertificatesOptional:
 	case !c.t.Secure():
-		c.errorf(path, codeNotForProfile, "remove it, or write the mode in which the replicas get certificates",
-			"with tls.mode %s there are no certificates", tlsDisabled)
+		c.errorf(path, codeNotForProfile, "remove tls.certificates, or choose a tls.mode that uses certificates",
+			"tls.certificates cannot be optional with tls.mode %s, which uses no certificates", tlsDisabled)
 	case c.t.database().Certificates.Optional && c.t.Spec.Base != "" && !c.t.MountsCertificates():
-		c.errorf(path, codeNotForProfile, "remove it, or write mode: "+TLSBuiltin+" or "+TLSCertManager,
-			"with tls.mode %s, your own manifests say who needs a certificate", TLSSecret)
+		c.errorf(path, codeNotForProfile, "remove tls.certificates, or set mode: "+TLSBuiltin+" or "+TLSCertManager,
+			"with tls.mode %s, your own manifests define whether certificates are required", TLSSecret)
 	case !c.t.database().Certificates.Optional:
-		c.errorf(path, codeNotForProfile, "remove it", "replicas of this deployment with certificates and replicas without cannot talk "+
-			"to each other")
+		c.errorf(path, codeNotForProfile, "remove tls.certificates", "tls.certificates cannot be optional for this deployment: replicas "+
+			"with TLS cannot communicate with replicas without TLS")
 	}
 }
 
@@ -49,12 +49,12 @@ func (c checker) certificatesDirectory() {
 	switch {
 	case tls.Directory == "":
 	case tls.Mode != TLSSecret || c.t.Spec.Base == "":
-		c.errorf(path, codeNotForProfile, "remove directory", "directory is only for tls.mode %s with a base of your own: otherwise "+
-			"quorate knows where the certificates are", TLSSecret)
+		c.errorf(path, codeNotForProfile, "remove directory", "directory only applies to tls.mode %s with your own manifests "+
+			"(spec.base); otherwise quorate sets the mount path", TLSSecret)
 	case !directoryPattern.MatchString(tls.Directory):
-		c.errorf(path, codeUnknownValue, "write the path at which the container mounts them, such as "+
+		c.errorf(path, codeUnknownValue, "use the path where the container mounts the certificates, such as "+
 			c.t.database().Certificates.Directory,
-			"%q is not an absolute path of letters, digits, dots, hyphens and underscores", shorten(tls.Directory))
+			"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores", shorten(tls.Directory))
 	}
 }
 
@@ -67,15 +67,16 @@ func (c ownTLSCheck) files() {
 	switch {
 	case tls.Files == nil:
 	case tls.Mode != TLSSecret || c.t.Spec.Base == "" || len(c.t.database().Running.TLS.Client) == 0:
-		c.errorf(path, codeNotForProfile, "remove files", "files is only for tls.mode %s with a base of your own, and a database whose "+
-			"files may have any names", TLSSecret)
+		c.errorf(path, codeNotForProfile, "remove files", "files only applies to tls.mode %s with your own manifests (spec.base), and "+
+			"only to databases with configurable certificate file names", TLSSecret)
 	case tls.Directory != "":
-		c.errorf(path, codeNotForProfile, "remove directory", "files has whole paths, so directory would have no effect")
+		c.errorf(path, codeNotForProfile, "remove directory", "directory has no effect when files is set, because files contains "+
+			"absolute paths")
 	default:
 		for _, file := range [][2]string{{"ca", tls.Files.CA}, {"cert", tls.Files.Cert}, {"key", tls.Files.Key}} {
 			if !PlainPath(file[1]) {
-				c.errorf(path+"."+file[0], codeUnknownValue, "write where the container has that file, such as /etc/tls/tls.crt",
-					"%q is not an absolute path of letters, digits, dots, hyphens and underscores", shorten(file[1]))
+				c.errorf(path+"."+file[0], codeUnknownValue, "use the file's path in the container, such as /etc/tls/tls.crt",
+					"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores", shorten(file[1]))
 			}
 		}
 	}
@@ -85,12 +86,13 @@ func (c ownTLSCheck) services() {
 	const path = "spec.tls.services"
 	names := c.t.Spec.TLS.Services
 	if len(names) > 0 && c.t.Spec.Base == "" {
-		c.errorf(path, codeNotForProfile, "remove services", "services is only for a base of your own: otherwise quorate knows them")
+		c.errorf(path, codeNotForProfile, "remove services", "services only applies to your own manifests (spec.base); otherwise "+
+			"quorate creates the Services")
 	}
 	for i, name := range names {
 		if len(validation.IsDNS1123Label(name)) > 0 {
-			c.errorf(fmt.Sprintf("%s[%d]", path, i), codeInvalidName, "write the name alone, without a namespace",
-				"%q is not the name of a Service", shorten(name))
+			c.errorf(fmt.Sprintf("%s[%d]", path, i), codeInvalidName, "use the Service name without a namespace",
+				"%q is not a valid Service name", shorten(name))
 		}
 	}
 }
@@ -114,11 +116,12 @@ func (c checker) issuer() {
 		case tls.AlsoTrust != "":
 			path = also
 		}
-		c.errorf(path, codeNotForProfile, "remove it, or write mode: "+TLSCertManager, "this is only for tls.mode %s", TLSCertManager)
+		c.errorf(path, codeNotForProfile, "remove the field, or set mode: "+TLSCertManager, "this field only applies to tls.mode %s",
+			TLSCertManager)
 	case tls.Mode != TLSCertManager:
 	case tls.Issuer == nil || tls.Issuer.Name == "":
-		c.errorf(issuer, codeTLSRequired, "write issuer: {name: …, kind: ClusterIssuer}, with the name of an issuer that every cluster has",
-			"tls.mode %s needs to know the issuer", TLSCertManager)
+		c.errorf(issuer, codeTLSRequired, "set issuer: {name: …, kind: ClusterIssuer} to an issuer that exists in every cluster",
+			"tls.mode %s requires tls.issuer", TLSCertManager)
 	case tls.AlsoTrust != "":
 		c.authorities(also, tls.AlsoTrust)
 	}
@@ -126,12 +129,12 @@ func (c checker) issuer() {
 
 // authorities checks certificates of authorities that are written in the topology.
 func (c checker) authorities(path, text string) {
-	const hint = "write the certificates of authorities, as PEM"
+	const hint = "provide PEM-encoded CA certificates"
 	switch trusted, err := ParseCertificates([]byte(text)); {
 	case err != nil:
 		c.errorf(path, codeUnknownValue, hint, "%v", err)
 	case len(trusted) == 0:
-		c.errorf(path, codeUnknownValue, hint, "there is no certificate in it")
+		c.errorf(path, codeUnknownValue, hint, "the value contains no certificate")
 	}
 }
 

@@ -19,7 +19,7 @@ func (c checker) supported(path, value string, known []string, built ...string) 
 	case !slices.Contains(known, value):
 		c.errorf(path, codeUnknownValue, suggest(value, known), "%s cannot be %q", path, shorten(value))
 	case !slices.Contains(built, value):
-		c.errorf(path, codeNotSupportedYet, "write "+strings.Join(built, " or "), "quorate does not support %s %s yet", path, value)
+		c.errorf(path, codeNotSupportedYet, "use "+strings.Join(built, " or "), "quorate does not support %s %s yet", path, value)
 	}
 }
 
@@ -35,8 +35,8 @@ func (c checker) label(path, value, code string) bool {
 	if len(validation.IsDNS1123Label(value)) == 0 {
 		return true
 	}
-	c.errorf(path, code, "use at most 63 lower-case letters, digits and hyphens, beginning and ending with a letter or digit (RFC 1123)",
-		"%q is not a DNS label", shorten(value))
+	c.errorf(path, code, "use at most 63 lower-case letters, digits and hyphens, starting and ending with a letter or digit (RFC 1123)",
+		"%q is not a valid DNS label", shorten(value))
 	return false
 }
 
@@ -45,9 +45,9 @@ func (c checker) duration(path, value string, least time.Duration) {
 	d, err := time.ParseDuration(value)
 	switch {
 	case err != nil:
-		c.errorf(path, codeInvalidDuration, DurationHint(value), "%q is not a duration", shorten(value))
+		c.errorf(path, codeInvalidDuration, DurationHint(value), "%q is not a valid duration", shorten(value))
 	case d < least:
-		c.errorf(path, codeInvalidDuration, "write at least "+least.String(), "%s is too short", value)
+		c.errorf(path, codeInvalidDuration, "use at least "+least.String(), "%s is too short", value)
 	}
 }
 
@@ -55,9 +55,9 @@ func (c checker) duration(path, value string, least time.Duration) {
 func (c checker) image(path, image string) {
 	ref, err := reference.ParseNormalizedNamed(image)
 	if err != nil {
-		hint := "write it as registry/name:tag"
+		hint := "use the form registry/name:tag"
 		if errors.Is(err, reference.ErrNameContainsUppercase) {
-			hint = "write the image name in lower case"
+			hint = "use a lower-case image name"
 		}
 		c.errorf(path, codeInvalidImage, hint, "%q is not a valid image reference: %v", shorten(image), err)
 		return
@@ -68,10 +68,10 @@ func (c checker) image(path, image string) {
 	tagged, ok := ref.(reference.Tagged)
 	switch {
 	case !ok:
-		c.warnf(path, codeImageNotPinned, "add the version as a tag", "image %q has no tag", shorten(image))
+		c.warnf(path, codeImageNotPinned, "add a version tag", "image %q has no tag", shorten(image))
 	case tagged.Tag() == "latest":
-		c.warnf(path, codeImageNotPinned, "write the version as a tag",
-			"tag latest means whatever version was newest when a node pulled the image")
+		c.warnf(path, codeImageNotPinned, "use a version tag",
+			"the tag latest is not pinned: the version depends on when each node pulls the image")
 	}
 }
 
@@ -82,7 +82,7 @@ func (c checker) address(path, value string) {
 	_, ipErr := netip.ParseAddr(host)
 	isName := len(validation.IsDNS1123Subdomain(host)) == 0 && !longLabel(host) && !looksLikeIPv4(host)
 	if err != nil || portErr != nil || number == 0 || ipErr != nil && !isName {
-		c.errorf(path, codeInvalidAddress, "write host:port, such as 10.96.0.53:53 or [fd00::53]:53", "%q is not of the form host:port",
+		c.errorf(path, codeInvalidAddress, "use host:port, such as 10.96.0.53:53 or [fd00::53]:53", "%q is not of the form host:port",
 			shorten(value))
 	}
 }
@@ -93,7 +93,7 @@ func (c checker) namespace(path, value string, own bool) {
 		return
 	}
 	if c.label(path, value, codeInvalidNamespace) && strings.HasPrefix(value, "kube-") {
-		c.errorf(path, codeReservedNamespace, "use a namespace of the deployment's own",
-			"Kubernetes reserves the namespace %q for itself", value)
+		c.errorf(path, codeReservedNamespace, "use a dedicated namespace for the deployment",
+			"namespace %q is reserved: the prefix kube- is for Kubernetes system namespaces", value)
 	}
 }

@@ -36,7 +36,7 @@ func (c workloadCheck) storage() {
 	s := c.t.Spec.Storage
 	switch {
 	case s.Size == "" && !c.written("spec.storage.size"):
-		c.errorf("spec.storage.size", codeMissingStorageSize, "write the size of each replica's volume, such as 100Gi",
+		c.errorf("spec.storage.size", codeMissingStorageSize, "set the size of each replica's volume, such as 100Gi",
 			"spec.storage.size is missing")
 	default:
 		c.quantity("spec.storage.size", s.Size)
@@ -44,9 +44,9 @@ func (c workloadCheck) storage() {
 	switch {
 	case s.ClassName == "" && c.someClusterHasClass(): // clusterWorkloadCheck reports the clusters without one
 	case s.ClassName == "":
-		c.errorf("spec.storage.className", codeMissingStorageClass, "name a StorageClass that every cluster has, or write storage: "+
+		c.errorf("spec.storage.className", codeMissingStorageClass, "use a StorageClass that exists in every cluster, or set storage: "+
 			"{className: …} for each cluster",
-			"spec.storage.className is missing; the default class can differ between clusters, and can change")
+			"spec.storage.className is missing; it is required because the default StorageClass can change or differ between clusters")
 	default:
 		c.storageClass("spec.storage.className", s.ClassName)
 	}
@@ -54,8 +54,8 @@ func (c workloadCheck) storage() {
 
 func (c workloadCheck) storageClass(path, name string) {
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
-		c.errorf(path, codeInvalidStorageClass, "use the name as kubectl get storageclass prints it",
-			"%q is not the name of a StorageClass", shorten(name))
+		c.errorf(path, codeInvalidStorageClass, "use a name from kubectl get storageclass",
+			"%q is not a valid StorageClass name", shorten(name))
 	}
 }
 
@@ -63,8 +63,8 @@ func (c workloadCheck) storageClass(path, name string) {
 func (c workloadCheck) requests() {
 	for _, name := range []string{"cpu", "memory"} {
 		if _, ok := c.t.Spec.Resources.Requests[name]; !ok {
-			c.warnf("spec.resources.requests."+name, codeMissingRequests, "write resources: {requests: {cpu: …, memory: …}}",
-				"no %s is requested, so the database may run out of it on a busy node", name)
+			c.warnf("spec.resources.requests."+name, codeMissingRequests, "set resources: {requests: {cpu: …, memory: …}}",
+				"no %s request is set, so the database can be starved of %s on a busy node", name, name)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (c workloadCheck) resourcesAt(at string, r Resources) {
 		limit, limited := limits[name]
 		if ok && limited && request.Cmp(limit) > 0 {
 			c.errorf(path, codeRequestsOverLimits, "raise the limit or lower the request",
-				"the request for %s, %s, is more than its limit %s", shorten(name), &request, &limit)
+				"the %s request (%s) exceeds the limit (%s)", shorten(name), &request, &limit)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (c workloadCheck) resourceNames(path string, resources map[string]string) {
 		domain, _, extended := strings.Cut(name, "/")
 		huge := strings.HasPrefix(name, "hugepages-")
 		if !slices.Contains(own, name) && !huge && !(extended && domain != "" && len(validation.IsQualifiedName(name)) == 0) {
-			c.errorf(field(path, name), codeUnknownResource, suggest(name, own), "Kubernetes has no resource %q", shorten(name))
+			c.errorf(field(path, name), codeUnknownResource, suggest(name, own), "%q is not a Kubernetes resource name", shorten(name))
 		}
 	}
 }

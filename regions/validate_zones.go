@@ -22,10 +22,11 @@ func (c zoneCheck) check() {
 			at := item(path+".zones", i)
 			switch {
 			case zone == "" || len(validation.IsValidLabelValue(zone)) > 0:
-				c.errorf(at, codeInvalidZone, "write the value that the nodes have in their label topology.kubernetes.io/zone",
-					"%q is not a valid zone", shorten(zone))
+				c.errorf(at, codeInvalidZone, "use a value of the node label topology.kubernetes.io/zone",
+					"%q is not a valid availability zone", shorten(zone))
 			case seen[zone]:
-				c.errorf(at, codeDuplicateZone, "list each zone once", "zone %q is listed twice in cluster %q", zone, shorten(cl.Name))
+				c.errorf(at, codeDuplicateZone, "list each zone once", "availability zone %q is listed twice in cluster %q", zone,
+					shorten(cl.Name))
 			default:
 				c.ownRegion(at, zone, r.Name, listedIn[zone])
 			}
@@ -39,8 +40,8 @@ func (c zoneCheck) check() {
 func (c zoneCheck) ownRegion(path, zone, region string, listedIn []string) {
 	for _, other := range listedIn {
 		if other != region && other != "" && strings.HasPrefix(zone, other) && !strings.HasPrefix(zone, region) {
-			c.errorf(path, codeZoneInTwoRegions, "write the zones of this region's own nodes",
-				"zone %q is of region %q, which lists it too", zone, shorten(other))
+			c.errorf(path, codeZoneInTwoRegions, "list only the availability zones of this region's nodes",
+				"availability zone %q belongs to region %q, which also lists it", zone, shorten(other))
 			return
 		}
 	}

@@ -79,18 +79,11 @@ func (c count) told(word string) string {
 		}
 	}
 	slices.Sort(others)
-	text := spoken(c.by[word], "says", "say") + " so"
+	text := "it is recorded in " + strings.Join(c.by[word], ", ")
 	if len(others) > 0 {
-		text += ", and " + spoken(others, "does", "do") + " not"
+		text += ", but not in " + strings.Join(others, ", ")
 	}
 	return text
-}
-
-func spoken(clusters []string, one, more string) string {
-	if len(clusters) == 1 {
-		return clusters[0] + " " + one
-	}
-	return strings.Join(clusters, ", ") + " " + more
 }
 
 // Hear returns the states with what people have said, as far as it counts: every record gets what most clusters say. For a

@@ -23,7 +23,8 @@ type WayBack struct {
 	Worked bool
 }
 
-var errNoWayBack = errors.New("no earlier run on record ended well with other replicas than the latest run wants")
+var errNoWayBack = errors.New("no earlier successful run with different StatefulSets or replica counts is recorded, so there is nothing " +
+	"to roll back to")
 
 // FindWayBack looks through the records for the run whose topology is to be restored: the named one, or the latest one that
 // succeeded with other StatefulSets or numbers of replicas than the last run wants. After a rollback it finds the same run again,
@@ -62,7 +63,7 @@ func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBac
 func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
 		if r.Doubt != "" && r.Topology != "" && r.worked() && r.Sets != last.Sets {
-			return fmt.Errorf("the run to go back to would be %s, but %s", InLine(r.ID), r.Doubt)
+			return fmt.Errorf("the rollback target would be run %s, but %s", InLine(r.ID), r.Doubt)
 		}
 	}
 	return errNoWayBack
@@ -72,7 +73,7 @@ func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 func (w WayBack) found(runs []KnownRun, states []ClusterState) (WayBack, error) {
 	w.Worked = slices.ContainsFunc(runs, func(r KnownRun) bool { return r.Worked() && r.Sets == w.Leaves })
 	if w.Text = topologyText(states, w.To.Topology); w.Text == "" {
-		return w, fmt.Errorf("the topology of run %s is not on record any more", w.To.ID)
+		return w, fmt.Errorf("the topology of run %s is no longer stored in the state ConfigMap", w.To.ID)
 	}
 	return w, nil
 }
@@ -91,7 +92,7 @@ func wayTo(runs []KnownRun, run string, resized resizing) (way WayBack, err erro
 	}
 	way.To, err = named(runs, run)
 	if way.Doubt = way.To.Doubt; way.Doubt == "" && way.To.Unheard {
-		way.Doubt = "most clusters do not know how it ended"
+		way.Doubt = "its outcome is not recorded in a majority of clusters"
 	}
 	return way, err
 }
@@ -102,7 +103,7 @@ func unsureOf(runs []KnownRun) error {
 	known := slices.IndexFunc(runs, func(r KnownRun) bool { return r.Doubt == "" && r.Topology != "" })
 	for i, r := range runs {
 		if r.Doubt != "" && !r.Denied && r.Topology != "" && (known < 0 || i < known) {
-			return fmt.Errorf("whether the latest run was %s is not certain: %s", InLine(r.ID), r.Doubt)
+			return fmt.Errorf("cannot confirm that %s is the latest run: %s", InLine(r.ID), r.Doubt)
 		}
 	}
 	return nil
@@ -152,12 +153,12 @@ func named(runs []KnownRun, id string) (KnownRun, error) {
 	at := slices.IndexFunc(runs, func(r KnownRun) bool { return r.ID == id })
 	switch {
 	case at < 0:
-		return KnownRun{}, fmt.Errorf("no run %q is on record", id)
+		return KnownRun{}, fmt.Errorf("run %q is not in the run history", id)
 	case runs[at].Outcome != OutcomeDone:
-		return KnownRun{}, fmt.Errorf("run %s did not end well, so that nobody knows whether what it wanted works", id)
+		return KnownRun{}, fmt.Errorf("run %s did not succeed, so its topology is not known to work", id)
 	case runs[at].Untried:
-		return KnownRun{}, fmt.Errorf("run %s left replicas as they were, since a cluster did not answer, so that nobody knows whether "+
-			"what it wanted works", id)
+		return KnownRun{}, fmt.Errorf("run %s skipped some replicas because a cluster was unreachable, so its topology is not known to "+
+			"work", id)
 	}
 	return runs[at], nil
 }

@@ -14,7 +14,7 @@ var writtenPart = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]*)`)
 
 // DurationHint says what to write instead of a text that is not a duration, in any field.
 func DurationHint(value string) string {
-	const general = "write a number and a unit, such as 30s or 15m"
+	const general = "use a number and a unit, such as 30s or 15m"
 	if left := Unfilled(value); left != "" {
 		return left + fillIn
 	}
@@ -28,7 +28,7 @@ func DurationHint(value string) string {
 			return general // few fields take 0s
 		}
 		if m[2] == "" {
-			return "write a unit too, such as " + m[1] + "s or " + m[1] + "m"
+			return "add a unit, such as " + m[1] + "s or " + m[1] + "m"
 		}
 		number, err := strconv.ParseFloat(m[1], 64)
 		unit := unitOf(m[2])
@@ -42,7 +42,7 @@ func DurationHint(value string) string {
 	if total == 0 {
 		return general
 	}
-	hint := "write " + shortDuration(total)
+	hint := "use " + shortDuration(total)
 	if strings.ContainsAny(strings.ToLower(value), "dw") {
 		hint += ": hours are the largest unit"
 	}
@@ -90,7 +90,7 @@ var writtenQuantity = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([mMgGtTpP
 // QuantityHint says what to write instead of a text that is not a Kubernetes quantity. name says what it is a quantity of, such
 // as memory.
 func QuantityHint(name, value string) string {
-	const general = "write a number above zero with a unit, such as 100Gi or 500m"
+	const general = "use a positive number with a unit, such as 100Gi or 500m"
 	if left := Unfilled(value); left != "" {
 		return left + fillIn
 	}
@@ -100,11 +100,11 @@ func QuantityHint(name, value string) string {
 	case m == nil || strings.Trim(m[1], "0.") == "":
 		return general
 	case processors && m[2] == "" && m[3] == "":
-		return "write " + m[1]
+		return "use " + m[1]
 	case processors && strings.EqualFold(m[2], "m"):
-		return "write " + m[1] + "m"
+		return "use " + m[1] + "m"
 	case processors || m[2] == "" || len(m[4]) > 1:
 		return general
 	}
-	return "write " + m[1] + strings.ToUpper(m[2]) + m[3]
+	return "use " + m[1] + strings.ToUpper(m[2]) + m[3]
 }

@@ -15,13 +15,13 @@ func TestHintsAreAccepted(t *testing.T) {
 		"1d": 24 * time.Hour, "2 weeks": 336 * time.Hour, "90 min": 90 * time.Minute, "3 Hours": 3 * time.Hour, "45 secs": 45 * time.Second,
 		"1.5d": 36 * time.Hour, "1d12h": 36 * time.Hour, "1h 30m": 90 * time.Minute, "1 ms": time.Millisecond, "2 hrs": 2 * time.Hour,
 	} {
-		written, _, _ := strings.Cut(strings.TrimPrefix(DurationHint(value), "write "), ":")
+		written, _, _ := strings.Cut(strings.TrimPrefix(DurationHint(value), "use "), ":")
 		got, err := time.ParseDuration(written)
 		assert.NilError(t, err, value)
 		assert.Equal(t, got, want, value)
 	}
 	for _, value := range []string{"", "0", "soon", "99999999999999999999d", "9999999999d", "1y", "-1d"} {
-		assert.Equal(t, DurationHint(value), "write a number and a unit, such as 30s or 15m", value)
+		assert.Equal(t, DurationHint(value), "use a number and a unit, such as 30s or 15m", value)
 	}
 	for _, test := range []struct{ name, value, want string }{
 		{"storage", "100GB", "100G"},
@@ -36,6 +36,6 @@ func TestHintsAreAccepted(t *testing.T) {
 		assert.NilError(t, err, test.value)
 		problem, _ := WrongUnit(test.name, test.want)
 		assert.Equal(t, problem, "")
-		assert.Equal(t, QuantityHint(test.name, test.value), "write "+test.want, test.value)
+		assert.Equal(t, QuantityHint(test.name, test.value), "use "+test.want, test.value)
 	}
 }

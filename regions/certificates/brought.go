@@ -141,9 +141,9 @@ func Unfit(t *regions.Topology, cluster string, all []regions.ClusterState, name
 	}
 	switch {
 	case len(own.Chains) == 0:
-		return []string{"there is no Secret " + regions.CertificatesName(t.Metadata.Name) + " with certificates"}
+		return []string{"certificate Secret " + regions.CertificatesName(t.Metadata.Name) + " does not exist"}
 	case own.Trusted == "":
-		return []string{"ca.crt is missing, or empty"}
+		return []string{"ca.crt is missing or empty"}
 	}
 	names = slices.Concat(names, []string{"localhost"}, Service(t.Metadata.Name+"-public", c))
 	var out []string
@@ -171,7 +171,7 @@ func Unfit(t *regions.Topology, cluster string, all []regions.ClusterState, name
 func refusedBetween(
 	t *regions.Topology, cluster string, own regions.CertificatesState, want Wanted, all []regions.ClusterState, now time.Time,
 ) []string {
-	const yet = " yet: keep both authorities in ca.crt until all clusters have new certificates, with `quorate apply` in between"
+	const yet = " yet: keep both CAs in ca.crt until all clusters have new certificates, and run `quorate apply` after each change"
 	var out []string
 	for _, other := range all {
 		theirs := Offered(t, other.Cluster, all)

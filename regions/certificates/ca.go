@@ -47,7 +47,7 @@ func (p Pair) Key() []byte { return *p.key }
 func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
-		return nil, fmt.Errorf("make the key of the certificate authority: %w", err)
+		return nil, fmt.Errorf("generate the CA key: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "quorate CA of " + shortened(deployment)},
@@ -56,7 +56,7 @@ func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 	}
 	der, err := x509.CreateCertificate(random, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of the certificate authority: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	certificate, err := x509.ParseCertificate(der)
 	return &CA{[]*x509.Certificate{certificate}, key}, err
@@ -73,7 +73,7 @@ func ReadCA(certificate, key []byte) (*CA, error) {
 		return nil, err
 	}
 	if len(chain) == 0 {
-		return nil, errors.New("there is no certificate")
+		return nil, errors.New("no certificate found")
 	}
 	parsed, err := parseKey(key)
 	if err != nil {
@@ -81,14 +81,14 @@ func ReadCA(certificate, key []byte) (*CA, error) {
 	}
 	signer, ok := parsed.(crypto.Signer)
 	if !ok {
-		return nil, errors.New("the private key cannot sign")
+		return nil, errors.New("the private key cannot be used for signing")
 	}
 	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(chain[0].PublicKey) {
-		return nil, errors.New("the private key is not that of the first certificate")
+		return nil, errors.New("the private key does not match the first certificate")
 	}
 	if !chain[0].IsCA || chain[0].KeyUsage != 0 && chain[0].KeyUsage&x509.KeyUsageCertSign == 0 {
-		return nil, errors.New("the certificate is not that of an authority")
+		return nil, errors.New("the certificate is not a CA certificate")
 	}
 	return &CA{chain, signer}, nil
 }
@@ -117,7 +117,7 @@ func parseKey(data []byte) (any, error) {
 		block, rest = pem.Decode(rest) // openssl writes the parameters of a curve before its key
 	}
 	if block == nil {
-		return nil, errors.New("the private key is not PEM")
+		return nil, errors.New("the private key is not PEM-encoded")
 	}
 	der := block.Bytes
 	if key, err := x509.ParsePKCS8PrivateKey(der); err == nil {
@@ -129,14 +129,14 @@ func parseKey(data []byte) (any, error) {
 	if key, err := x509.ParseECPrivateKey(der); err == nil {
 		return key, nil
 	}
-	return nil, errors.New("the private key cannot be read: it may be encrypted, or of a kind that is not supported")
+	return nil, errors.New("cannot parse the private key: it may be encrypted or of an unsupported type")
 }
 
 // Issue makes a certificate with a key of its own.
 func (a *CA) Issue(want Wanted, now time.Time, random io.Reader) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
-		return Pair{}, fmt.Errorf("make the key of %s: %w", want.File, err)
+		return Pair{}, fmt.Errorf("generate the key for %s: %w", want.File, err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: want.User},
@@ -149,11 +149,11 @@ func (a *CA) Issue(want Wanted, now time.Time, random io.Reader) (Pair, error) {
 	}
 	der, err := x509.CreateCertificate(random, template, a.chain[0], key.Public(), a.key)
 	if err != nil {
-		return Pair{}, fmt.Errorf("issue %s: %w", want.File, err)
+		return Pair{}, fmt.Errorf("issue certificate %s: %w", want.File, err)
 	}
 	certificate, err := x509.ParseCertificate(der)
 	if err != nil {
-		return Pair{}, fmt.Errorf("issue %s: %w", want.File, err)
+		return Pair{}, fmt.Errorf("issue certificate %s: %w", want.File, err)
 	}
 	return pair([]*x509.Certificate{certificate}, key)
 }

@@ -15,7 +15,7 @@ func DueIn(t *regions.Topology, cluster string, state *regions.CertificatesState
 		return ""
 	}
 	if state == nil || len(state.Chains) == 0 {
-		return "the cluster has none"
+		return "the cluster has no certificates"
 	}
 	if state.Unmounted != "" {
 		return state.Unmounted

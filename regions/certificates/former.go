@@ -12,7 +12,7 @@ import (
 func Former(trusted string) (*CA, error) {
 	chain, err := Parse([]byte(trusted))
 	if err == nil && len(chain) == 0 {
-		err = errors.New("nobody says whom the replicas trust")
+		err = errors.New("cannot determine which CAs the replicas trust")
 	}
 	if err != nil {
 		return nil, err

@@ -29,7 +29,7 @@ func (h Held) Due(want Wanted, now time.Time) string {
 	left := leaf.NotAfter.Sub(now)
 	// a new one would end no later
 	if left < leaf.NotAfter.Sub(leaf.NotBefore)/3 && !leaf.NotAfter.Equal(h.authorityEnds(leaf)) && !h.carried(want.File) {
-		return "ends " + day(leaf.NotAfter)
+		return "expires on " + day(leaf.NotAfter)
 	}
 	return ""
 }
@@ -61,7 +61,7 @@ func (h Held) Problem(want Wanted, names []string, now time.Time) string {
 		}
 	}
 	if len(lacks) > 0 {
-		return "is not for " + listed(lacks)
+		return "is not valid for " + listed(lacks)
 	}
 	return ""
 }
@@ -70,27 +70,27 @@ func (h Held) Problem(want Wanted, names []string, now time.Time) string {
 func (h Held) check(want Wanted, now time.Time) (*x509.Certificate, string) {
 	chain, err := Parse([]byte(h.Chains[want.File]))
 	if err != nil {
-		return nil, "cannot be read: " + err.Error()
+		return nil, "cannot be parsed: " + err.Error()
 	}
 	if len(chain) == 0 {
 		return nil, "is missing"
 	}
 	trusted, err := Parse([]byte(h.Trusted))
 	if err != nil {
-		return nil, "cannot be checked: the certificate of its authority cannot be read: " + err.Error()
+		return nil, "cannot be verified: the CA certificate cannot be parsed: " + err.Error()
 	}
 	leaf := chain[0]
 	if leaf.Subject.CommonName != want.User {
-		return nil, fmt.Sprintf("is that of user %q, not of %q", leaf.Subject.CommonName, want.User)
+		return nil, fmt.Sprintf("is issued to user %q, not %q", leaf.Subject.CommonName, want.User)
 	}
 	for _, name := range want.Names {
 		if !slices.Contains(leaf.DNSNames, name) {
-			return leaf, "is not for " + name
+			return leaf, "is not valid for " + name
 		}
 	}
 	for _, address := range want.Addresses {
 		if leaf.VerifyHostname(address.String()) != nil {
-			return leaf, "is not for " + address.String()
+			return leaf, "is not valid for " + address.String()
 		}
 	}
 	for _, usage := range want.usages() {
@@ -123,17 +123,17 @@ func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time
 	case ok && invalid.Reason == x509.Expired:
 		return outOfTime(invalid.Cert, chain[0], now)
 	case ok && invalid.Reason == x509.IncompatibleUsage && usage == x509.ExtKeyUsageServerAuth:
-		return "may not be used by a server (extended key usage)"
+		return "is not valid for server authentication (extended key usage)"
 	case ok && invalid.Reason == x509.IncompatibleUsage:
-		return "may not be used by a client (extended key usage)"
+		return "is not valid for client authentication (extended key usage)"
 	}
-	return "is refused: " + err.Error()
+	return "fails verification: " + err.Error()
 }
 
 // IncompleteChain begins the problem of a certificate whose issuer is neither in its chain nor trusted.
 const IncompleteChain = "has no chain to a trusted CA"
 
-const untrustedIssuer = "was issued by an authority that the replicas do not trust"
+const untrustedIssuer = "was issued by a CA that the replicas do not trust"
 
 // explainUnknownAuthority names the certificate that a chain lacks, if any.
 func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
@@ -149,11 +149,11 @@ func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
 func outOfTime(c, leaf *x509.Certificate, now time.Time) string {
 	switch {
 	case now.Before(c.NotBefore):
-		return "is valid only from " + c.NotBefore.UTC().Format(time.RFC3339)
+		return "is not valid until " + c.NotBefore.UTC().Format(time.RFC3339)
 	case !c.Equal(leaf):
-		return "was issued by an authority that ended " + day(c.NotAfter)
+		return "was issued by a CA that expired on " + day(c.NotAfter)
 	}
-	return "ended " + day(c.NotAfter)
+	return "expired on " + day(c.NotAfter)
 }
 
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }

@@ -81,15 +81,15 @@ func voice(cluster string, of []Witness, known []*x509.Certificate) (trusted []*
 	}
 	switch trusted = most(answers); {
 	case len(trusted) > 0:
-		return trusted, "the replicas of " + cluster + " trust " + named(trusted)
+		return trusted, "the replicas in " + cluster + " trust CA " + named(trusted)
 	case len(answers) > 0:
-		return nil, "the replicas of " + cluster + " trust authorities that are not known, or do not agree"
+		return nil, "the replicas in " + cluster + " trust unknown CAs or disagree with each other"
 	case len(recorded) > 0:
-		return recorded, "the record of " + cluster + " names " + named(recorded)
+		return recorded, "the state ConfigMap in " + cluster + " records CA " + named(recorded)
 	case silent != "":
-		return nil, cluster + " does not say (" + silent + ")"
+		return nil, cluster + " did not report its trusted CAs (" + silent + ")"
 	}
-	return nil, cluster + " does not say"
+	return nil, cluster + " did not report its trusted CAs"
 }
 
 // trusts returns the authorities that a replica trusts. The certificate that it shows proves who issued it. Files that do

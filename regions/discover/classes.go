@@ -35,9 +35,9 @@ func (b classes) differentClasses() bool {
 // differentWhy says why each cluster names its own class.
 func (b classes) differentWhy() string {
 	if b.bestCommonClass() == "" {
-		return "The clusters have no StorageClass in common, so each names its own below."
+		return "The clusters have no StorageClass in common, so each cluster sets its own below."
 	}
-	return "The StorageClasses that all clusters have are slow in some, so each names its own below."
+	return "The StorageClasses common to all clusters are slow in some of them, so each cluster sets its own below."
 }
 
 // ranked returns the StorageClasses of a cluster, the best first: fast ones, then its default, then those that wait for the pod's node.
@@ -80,8 +80,8 @@ func (b classes) faster(c Class) string {
 	if why == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s is slow for a database: %s. Make a class with %s, and write it here before the first apply: volumes keep "+
-		"the class that they were made with.", c.Name, why, faster)
+	return fmt.Sprintf("StorageClass %s is slow for a database: %s. Create a StorageClass with %s, and set it in the topology before "+
+		"the first apply: existing volumes keep their StorageClass.", c.Name, why, faster)
 }
 
 // ownClass is the StorageClass of one cluster, and why: its default unless that is slow, else one that waits for the pod's node; empty
@@ -89,24 +89,24 @@ func (b classes) faster(c Class) string {
 func (b classes) ownClass(f Found) (name string, why []string) {
 	ranked := b.ranked(f)
 	if len(ranked) == 0 {
-		return "", []string{"It has no StorageClass that is known: write storage: {className: …} here."}
+		return "", []string{"No StorageClass was found in this cluster: set storage: {className: …} here."}
 	}
 	best := ranked[0]
-	text := fmt.Sprintf("StorageClass %s is its default", best.Name)
+	text := fmt.Sprintf("StorageClass %s is this cluster's default", best.Name)
 	at := slices.IndexFunc(ranked, func(c Class) bool { return c.Default })
 	switch {
 	case at < 0:
-		text = fmt.Sprintf("None of its StorageClasses is the default, and %s was chosen", best.Name)
+		text = fmt.Sprintf("This cluster has no default StorageClass, so %s was chosen", best.Name)
 	case at > 0:
 		slow, _ := regions.SlowDisk(ranked[at].Disk, b.size())
-		text = fmt.Sprintf("StorageClass %s was chosen, since its default (%s) is slow: %s", best.Name, ranked[at].Name, slow)
+		text = fmt.Sprintf("StorageClass %s was chosen because the default (%s) is slow: %s", best.Name, ranked[at].Name, slow)
 	}
 	var others []string
 	for _, c := range ranked[1:] {
 		others = append(others, c.Name)
 	}
 	if len(others) > 0 {
-		text += "; it also has " + strings.Join(others, ", ")
+		text += "; also available: " + strings.Join(others, ", ")
 	}
 	return best.Name, []string{text + ".", b.faster(best)}
 }
@@ -118,8 +118,8 @@ func (b classes) class() (name string, why []string) {
 	}
 	if name = b.bestCommonClass(); name == "" {
 		_, all := b.commonClasses()
-		return "", []string{"No StorageClass was found: make one with the same name in each cluster, then write it here. There are: " +
-			all + "."}
+		return "", []string{"No common StorageClass was found: create one with the same name in every cluster, then set it here. " +
+			"Available: " + all + "."}
 	}
 	var defaults, immediate []string
 	for _, f := range b.found {
@@ -135,15 +135,15 @@ func (b classes) class() (name string, why []string) {
 	if slices.ContainsFunc(b.found, func(f Found) bool { return !b.classesKnown(f) }) {
 		every = "Every cluster that could be checked"
 	}
-	text := fmt.Sprintf("%s has %s; it is the default of %s.", every, name, cmp.Or(strings.Join(defaults, ", "), "none"))
+	text := fmt.Sprintf("%s has StorageClass %s; it is the default in %s.", every, name, cmp.Or(strings.Join(defaults, ", "), "no cluster"))
 	common, _ := b.commonClasses()
 	if others := slices.DeleteFunc(common, func(c string) bool { return c == name }); len(others) > 0 {
-		text += " Also everywhere: " + strings.Join(others, ", ") + "."
+		text += " Also available in every cluster: " + strings.Join(others, ", ") + "."
 	}
-	why = []string{text, b.passedOver(name), "It is always written here, since a cluster's default may change."}
+	why = []string{text, b.passedOver(name), "The class is set explicitly because a cluster's default can change."}
 	if len(immediate) > 0 {
-		why = append(why, fmt.Sprintf("In %s it makes volumes before pods have a node (volumeBindingMode Immediate): the volume then "+
-			"decides in which zone the pod runs.", strings.Join(immediate, ", ")))
+		why = append(why, fmt.Sprintf("In %s, it provisions volumes before pods are scheduled (volumeBindingMode Immediate), so the "+
+			"volume determines the pod's availability zone.", strings.Join(immediate, ", ")))
 	}
 	return name, append(why, sentence(b.slowIn(name)))
 }
@@ -153,10 +153,10 @@ func (b classes) chosenClass(name string) []string {
 	var why []string
 	for _, f := range b.found {
 		if _, has := classOf(f, name); !has && b.classesKnown(f) {
-			why = append(why, fmt.Sprintf("%s has no class %s: make one before the first apply.", f.Cluster, name))
+			why = append(why, fmt.Sprintf("Cluster %s has no StorageClass %s: create it before the first apply.", f.Cluster, name))
 		}
 	}
-	return append(why, "The class that you gave.", sentence(b.slowIn(name)))
+	return append(why, "The StorageClass that you specified.", sentence(b.slowIn(name)))
 }
 
 // passedOver says why a common class that is the default somewhere was not chosen; empty where that needs no reason.
@@ -164,7 +164,8 @@ func (b classes) passedOver(chosen string) string {
 	for _, f := range b.found {
 		for _, c := range f.facts.Classes {
 			if slow, _ := regions.SlowDisk(c.Disk, b.size()); c.Default && c.Name != chosen && slow != "" {
-				return fmt.Sprintf("The default of %s (%s) was not chosen, since it is slow: %s.", f.Cluster, c.Name, slow)
+				return fmt.Sprintf("The default StorageClass of cluster %s (%s) was not chosen because it is slow: %s.", f.Cluster,
+					c.Name, slow)
 			}
 		}
 	}
@@ -188,7 +189,7 @@ func (b classes) slowChoices() []string {
 	}
 	for _, f := range b.found {
 		if ranked := b.ranked(f); len(ranked) > 0 && b.slow(ranked[0]) {
-			add("in " + f.Cluster + ", " + b.faster(ranked[0]))
+			add("in cluster " + f.Cluster + ", " + b.faster(ranked[0]))
 		}
 	}
 	return out
@@ -198,7 +199,7 @@ func (b classes) slowChoices() []string {
 func (b classes) slowIn(name string) string {
 	for _, f := range b.found {
 		if c, has := classOf(f, name); has && b.slow(c) {
-			return "in " + f.Cluster + ", " + b.faster(c)
+			return "in cluster " + f.Cluster + ", " + b.faster(c)
 		}
 	}
 	return ""
@@ -253,14 +254,14 @@ func (b classes) commonClasses() (common []string, all string) {
 			names = append(names, c.Name)
 		}
 		slices.Sort(names)
-		texts = append(texts, f.Cluster+": "+cmp.Or(strings.Join(names, ", "), "none"))
+		texts = append(texts, f.Cluster+": "+cmp.Or(strings.Join(names, ", "), "no cluster"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(holders)) {
 		if holders[name] == asked {
 			common = append(common, name)
 		}
 	}
-	return common, cmp.Or(strings.Join(texts, "; "), "none that could be checked")
+	return common, cmp.Or(strings.Join(texts, "; "), "unknown (no cluster could be checked)")
 }
 
 // classesKnown tells whether the cluster's StorageClasses are known.

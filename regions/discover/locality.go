@@ -25,18 +25,18 @@ type locality struct{ way, why string }
 // zones are known and can be part of a StatefulSet's name; else nothing.
 func (b *builder) chooseLocality() {
 	old, unlabelledCluster := b.firstWithoutZoneCopy(), b.firstWithoutZones()
-	const unlabelled = "%s has nodes without the label topology.kubernetes.io/zone: label them, then write %s."
+	const unlabelled = "Cluster %s has nodes without the label topology.kubernetes.io/zone: label them, then set locality.zone to %s."
 	switch {
 	case old == nil && unlabelledCluster == nil:
 		b.locality = locality{
-			byPodLabel, fmt.Sprintf("Every cluster runs Kubernetes %s or newer, and its nodes have zone labels; Kubernetes copies these "+
-				"to the pods (KEP-4742).", regions.ZoneCopyVersion),
+			byPodLabel, fmt.Sprintf("Every cluster runs Kubernetes %s or newer and has zone labels on its nodes, so replicas read their "+
+				"availability zone from a pod label (KEP-4742).", regions.ZoneCopyVersion),
 		}
 	case old == nil:
 		b.locality = locality{byNone, fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, byPodLabel)}
 	default:
-		reason := fmt.Sprintf("%s runs %s, but Kubernetes copies the zone of a node to its pods only from %s on (KEP-4742), so ",
-			old.Cluster, cmp.Or(old.Version, "an unknown version"), regions.ZoneCopyVersion)
+		reason := fmt.Sprintf("Cluster %s runs %s, but Kubernetes only copies a node's zone label to its pods in %s and newer "+
+			"(KEP-4742), so ", old.Cluster, cmp.Or(old.Version, "an unknown version"), regions.ZoneCopyVersion)
 		b.locality = b.withoutLabel(unlabelledCluster, unlabelled)
 		b.locality.why = reason + b.locality.why
 	}
@@ -45,9 +45,9 @@ func (b *builder) chooseLocality() {
 // withoutLabel is the way where some server copies no label. The names of its pods stay for ever, which
 // whoever reads the file has to know before the first apply.
 func (b *builder) withoutLabel(unlabelledCluster *Found, unlabelled string) locality {
-	const unknowing = "the replicas do not know their zones. "
+	const unknowing = "the replicas do not know their availability zones. "
 	if b.choices.Profile == "generic" {
-		return locality{byNone, unknowing + "If the database should know them, pin your own StatefulSets to zones in the base."}
+		return locality{byNone, unknowing + "If the database needs them, pin your StatefulSets to zones in spec.base."}
 	}
 	if unlabelledCluster != nil {
 		return locality{byNone, unknowing + fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, bySet)}
@@ -55,16 +55,17 @@ func (b *builder) withoutLabel(unlabelledCluster *Found, unlabelled string) loca
 	for _, f := range b.found {
 		if len(f.Zones) == 0 {
 			return locality{
-				byNone, unknowing + fmt.Sprintf("The zones of %s are not known: list them under zones, then write %s.", f.Cluster, bySet),
+				byNone, unknowing + fmt.Sprintf("The zones of cluster %s are unknown: list them under zones, then set locality.zone to "+
+					"%s.", f.Cluster, bySet),
 			}
 		}
 	}
 	if message := b.zoneSetProblem(); message != "" {
-		return locality{byNone, unknowing + fmt.Sprintf("A StatefulSet for each zone (%s) is not possible: %s.", bySet, message)}
+		return locality{byNone, unknowing + fmt.Sprintf("One StatefulSet per zone (%s) is not possible: %s.", bySet, message)}
 	}
 	return locality{
-		bySet, "each zone gets a StatefulSet of its own, pinned to it, and new replicas go to the zones in turn. The pods are named " +
-			"after it, so choose before the first apply: later it cannot be changed, and no zone of a cluster can be removed.",
+		bySet, "each availability zone gets its own StatefulSet, and new replicas are added to the zones round-robin. Pod names include " +
+			"the zone, so decide before the first apply: afterwards you cannot change this setting or remove a zone from a cluster.",
 	}
 }
 

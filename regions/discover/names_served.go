@@ -20,22 +20,24 @@ func (b *builder) dns(w *page) {
 	if c.Zone == "" {
 		return
 	}
-	w.comment(2, "Every replica has a name in this zone and tells it to the others: the zone cannot be changed once the database runs.")
+	w.comment(2, "Every replica advertises a DNS name in this zone, so the zone cannot be changed after installation.")
 	w.linef("  dns:\n    zone: %s", scalar(c.Zone))
 	switch {
 	case len(c.Authorities) > 0:
-		w.comment(4, "The name servers that you gave: each of them is asked before a replica counts as ready.")
+		w.comment(4, "The authoritative DNS servers that you specified. A replica only counts as ready once each of them resolves its "+
+			"name.")
 		w.linef("    authorities: %s", list(c.Authorities))
 	case c.Registry != "":
 		b.inCluster(w)
 	case b.sandbox():
-		w.comment(4, "All clusters are sandboxes: only there, apply serves the names itself while it runs.")
+		w.comment(4, "All clusters are sandboxes, so `quorate apply` serves the DNS records itself while it runs. This only works in a "+
+			"sandbox.")
 		w.linef("    publish:\n      - serve: {listen: \"127.0.0.1:5300\"}")
 	default:
-		w.comment(4, "A name server must answer the names before the first apply. Either run `quorate dns serve` where all pods can "+
-			"reach it, and list its address:")
+		w.comment(4, "Set up a DNS server for this zone before the first apply. Either run `quorate dns serve` where all pods can reach "+
+			"it, and list its address:")
 		w.linef("    # authorities: [\"10.0.0.53:53\"]")
-		w.comment(4, "or run a name server inside every cluster; each cluster then also needs dnsServers and podCIDRs:")
+		w.comment(4, "or run a DNS server in every cluster; each cluster then also needs dnsServers and podCIDRs:")
 		w.linef("    # publish:\n    #   - serve:\n    #       inCluster: {image: \"REGISTRY/quorate:TAG\", forwarder: " +
 			"\"REGISTRY/coredns:TAG\", forwarderLimits: enabled}")
 	}
@@ -44,14 +46,14 @@ func (b *builder) dns(w *page) {
 // inCluster writes the name server inside the clusters, and how its images get where the clusters look for them.
 func (b *builder) inCluster(w *page) {
 	own, forwarder := b.images()
-	w.comment(4, "A name server inside every cluster answers the names. Push its two images before the first apply: quorate's own, which "+
-		"must be of the version that you apply with or newer, from its repository, and CoreDNS.")
+	w.comment(4, "A DNS server in every cluster serves this zone. Push its two images before the first apply: quorate (built from its "+
+		"repository, at least as new as the version that runs apply) and CoreDNS.")
 	for _, command := range b.pushes() {
 		w.linef("    #   %s", command)
 	}
 	w.linef("    publish:\n      - serve:\n          inCluster:\n            image: %s\n            forwarder: %s", scalar(own),
 		scalar(forwarder))
-	w.comment(12, "CoreDNS works on so many questions at once that a flood of them cannot fill its memory.")
+	w.comment(12, "Limits concurrent queries, so that a query flood cannot exhaust the memory of CoreDNS.")
 	w.linef("            forwarderLimits: enabled")
 }
 

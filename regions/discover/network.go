@@ -27,11 +27,11 @@ type collision struct {
 
 func (c collision) String() string {
 	if !c.sure {
-		return fmt.Sprintf("%s and %s seem to give the same addresses to their pods, in %s: then they can never form one flat network. "+
-			"Look up which addresses their pods really get: clusters in one network may have subnets of their own", c.a, c.b, c.shared)
+		return fmt.Sprintf("clusters %s and %s appear to have overlapping pod CIDRs (%s), which would rule out a flat network. Check "+
+			"their actual pod IP ranges: clusters in the same network may use separate subnets", c.a, c.b, c.shared)
 	}
-	return fmt.Sprintf("%s and %s can never form one flat network: both give their pods addresses in %s. One of the two needs other pod "+
-		"addresses, which in most clusters means making it anew", c.a, c.b, c.shared)
+	return fmt.Sprintf("clusters %s and %s have overlapping pod CIDRs (%s), so they cannot form a flat network. One of them needs a "+
+		"different pod CIDR, which usually means recreating the cluster", c.a, c.b, c.shared)
 }
 
 // seen returns what a cluster shows of its pods' addresses.
@@ -95,29 +95,29 @@ func (b *builder) addNetworks() {
 func podsWhy(f Found) string {
 	switch f.network.source {
 	case addresses.Named:
-		return "The addresses of its pods, as its own programs are told (--cluster-cidr)."
+		return "The pod CIDR, from the --cluster-cidr flag of the cluster's components."
 	case addresses.PerNode:
 		if slices.Equal(f.network.pods, f.used.Ranges) {
-			return "The addresses of its pods, as its nodes name them."
+			return "The pod CIDRs, as reported by the nodes."
 		}
-		return fmt.Sprintf("The addresses of its pods. Its nodes have %s now; that new ones get theirs from the same range is assumed.",
+		return fmt.Sprintf("The pod CIDR, assuming that new nodes are allocated from the same range as the current ones (%s).",
 			few(f.used.Ranges))
 	case addresses.Seen:
-		return "The addresses of its pods. No node names them, so they are assumed from those of the pods that run, in " +
-			few(f.used.Ranges) + ". Compare them with the subnets of the pods (EKS, Azure CNI) or the pools of Calico or Cilium."
+		return "The pod CIDR, estimated from the IPs of running pods (" + few(f.used.Ranges) + ") because no node reports one. Check it " +
+			"against your pod subnets (EKS, Azure CNI) or IP pools (Calico, Cilium)."
 	case addresses.Unknown:
 	}
-	return "MISSING: podCIDRs, the addresses of its pods: no node names them, and no pod could be seen. Write the range that the cluster " +
-		"was made with, such as podCIDRs: [10.1.0.0/16]."
+	return "MISSING: podCIDRs. No node reports a pod CIDR, and no pods were visible. Set the range that the cluster was created with, " +
+		"such as podCIDRs: [10.1.0.0/16]."
 }
 
 // nameServerWhy chooses the addresses of the name server, and says how they are known.
 func (b *builder) nameServerWhy(f Found, n *network) string {
-	const missing = "MISSING: dnsServers, the address that the name server will get: "
+	const missing = "MISSING: dnsServers, the ClusterIP for the in-cluster DNS server: "
 	services := f.facts.Services
 	if services == nil || len(services.Ranges) == 0 {
-		return missing + "the cluster did not tell the range of its Services. Look at its DNS (kubectl -n kube-system get services), " +
-			"and take a free one near it: beside 10.96.0.10 dnsServers: [10.96.0.53]."
+		return missing + "the Service CIDR could not be determined. Look up the ClusterIP of the cluster DNS (kubectl -n kube-system " +
+			"get services) and choose a free address near it, such as dnsServers: [10.96.0.53] for 10.96.0.10."
 	}
 	name := regions.NameServerName(b.choices.Name)
 	var ranges []netip.Prefix
@@ -137,16 +137,16 @@ func (b *builder) nameServerWhy(f Found, n *network) string {
 	}
 	switch {
 	case len(ranges) == 0:
-		return missing + "no address at the low end of " + few(services.Ranges) + " is free. Choose another one that no Service has."
+		return missing + "no address at the low end of " + few(services.Ranges) + " is free. Choose another address that no Service uses."
 	case services.NotListed:
-		return fmt.Sprintf("The address that the name server will get. You may not list Services, so check that none has it: kubectl get "+
-			"services -A | grep -wF %s", n.nameServer[0])
+		return fmt.Sprintf("The ClusterIP for the in-cluster DNS server. You lack permission to list Services, so check that it is "+
+			"free: kubectl get services -A | grep -wF %s", n.nameServer[0])
 	case services.Assumed:
-		return "The address that the name server will get: a free one near that of the API server, since nothing tells the range of " +
-			"Services."
+		return "The ClusterIP for the in-cluster DNS server: a free address near the API server's ClusterIP, because the Service CIDR " +
+			"is unknown."
 	}
-	return fmt.Sprintf("The address that the name server will get: a free one of Services (%s), from the part that Kubernetes gives out "+
-		"last.", few(ranges))
+	return fmt.Sprintf("The ClusterIP for the in-cluster DNS server: a free address in the part of the Service CIDR (%s) that "+
+		"Kubernetes allocates last.", few(ranges))
 }
 
 // hasFamily tells whether the pods have addresses of a range's IP family, or none that are known.

@@ -48,7 +48,7 @@ func (b *builder) addClusters(facts []Facts) {
 		region, reason := regionOf(f, b.choices.Regions[f.Context])
 		switch {
 		case twice && f.UID != "":
-			b.leaveOut(f.Context, fmt.Sprintf("the same cluster as context %s (UID %s)", first, f.UID))
+			b.leaveOut(f.Context, fmt.Sprintf("it points to the same cluster as context %s (UID %s)", first, f.UID))
 		case region == "":
 			b.leaveOut(f.Context, reason)
 		default:
@@ -83,8 +83,7 @@ func regionOf(f Facts, chosen string) (region, reason string) {
 		}
 	}
 	if len(counts) == 0 {
-		return "", fmt.Sprintf("none of its nodes has a region label (topology.kubernetes.io/region): name the region with --region "+
-			"%s=REGION", f.Context)
+		return "", fmt.Sprintf("no node has the label topology.kubernetes.io/region: specify the region with --region %s=REGION", f.Context)
 	}
 	for name, n := range counts {
 		if n > counts[region] || n == counts[region] && (region == "" || name < region) {
@@ -117,10 +116,10 @@ func (b *builder) order() {
 func (b *builder) addRemarks() {
 	for i := range b.found {
 		f := &b.found[i]
-		f.remarks = append(f.remarks, fmt.Sprintf("Kubernetes %s, UID %s; %s.", cmp.Or(f.Version, "of an unknown version"), f.UID,
+		f.remarks = append(f.remarks, fmt.Sprintf("Kubernetes %s, UID %s; %s.", cmp.Or(f.Version, "version unknown"), f.UID,
 			nodesText(*f)))
 		for _, what := range f.facts.NotLooked {
-			f.remarks = append(f.remarks, fmt.Sprintf("These credentials have no right to list %s, so nothing is known about them.", what))
+			f.remarks = append(f.remarks, fmt.Sprintf("These credentials lack permission to list %s, so they were not checked.", what))
 		}
 		others := map[string]int{}
 		for _, n := range f.facts.Nodes {
@@ -129,8 +128,8 @@ func (b *builder) addRemarks() {
 			}
 		}
 		for _, name := range sortedKeys(others) {
-			f.remarks = append(f.remarks, fmt.Sprintf("%d of its nodes have region %s: all of them count as %s here.", others[name], name,
-				f.Region))
+			f.remarks = append(f.remarks, fmt.Sprintf("Region label %s is set on %d of the nodes, but the whole cluster is counted as "+
+				"region %s.", name, others[name], f.Region))
 		}
 		for _, c := range b.collisions {
 			if c.a == f.Cluster || c.b == f.Cluster {
@@ -150,13 +149,13 @@ func nodesText(f Found) string {
 	ranges = slices.Compact(ranges)
 	switch {
 	case f.Nodes == 0:
-		return "no node is known"
+		return "no nodes found"
 	case len(ranges) == 0:
-		return text + ", without the address ranges of their pods"
+		return text + ", no pod CIDRs reported"
 	case len(ranges) > 4:
-		return fmt.Sprintf("%s, pods in %s and %d more ranges", text, strings.Join(ranges[:4], ", "), len(ranges)-4)
+		return fmt.Sprintf("%s, pod CIDRs %s and %d more", text, strings.Join(ranges[:4], ", "), len(ranges)-4)
 	}
-	return text + ", pods in " + strings.Join(ranges, ", ")
+	return text + ", pod CIDRs " + strings.Join(ranges, ", ")
 }
 
 // proposal writes the file twice: once without promises, to learn which ones the layout keeps, then
@@ -173,10 +172,11 @@ func (b *builder) beforeApply() []string {
 	var out []string
 	switch {
 	case b.servesInside():
-		out = append(out, "push the two images of the name server to "+b.choices.Registry+", with the commands above spec.dns.publish")
+		out = append(out, "push the two DNS server images to "+b.choices.Registry+", using the commands in the comment above "+
+			"spec.dns.publish")
 	case b.choices.Profile != "generic" && len(b.choices.Authorities) == 0 && !b.sandbox():
-		out = append(out, "no name server answers the replicas' names yet: choose one under spec.dns, as the comment there explains; "+
-			"until then every plan is refused (no-authority)")
+		out = append(out, "no DNS server is configured for the replicas' DNS names: choose one under spec.dns (see the comment there); "+
+			"until then, every plan is refused (no-authority)")
 	}
 	for _, c := range b.collisions {
 		out = append(out, c.String())

@@ -32,12 +32,12 @@ func (b *builder) promised(draft *regions.Topology) promise {
 			zoned[[2]string{f.Region, z}] = true
 		}
 	}
-	p.why = append(p.why, fmt.Sprintf("The strongest promises that %s in %s and %s can keep: at rest any one %s can fail safely%s.",
-		count(replicas, "replica", "replicas"), count(len(b.regions()), "region", "regions"), count(len(zoned), "zone", "zones"),
-		s.Failure, whileText(s.WhileUpdating)))
+	p.why = append(p.why, fmt.Sprintf("The strongest survival goals that %s in %s and %s can meet: the database tolerates the loss of "+
+		"one %s in steady state%s.", count(replicas, "replica", "replicas"), count(len(b.regions()), "region", "regions"),
+		count(len(zoned), "zone", "zones"), s.Failure, whileText(s.WhileUpdating)))
 	if s.Failure == regions.FailureNone {
-		p.why[0] = fmt.Sprintf("%s in %s cannot survive the loss of any node.", count(replicas, "replica", "replicas"),
-			count(len(b.regions()), "region", "regions"))
+		p.why[0] = fmt.Sprintf("With %s in %s, the database cannot tolerate the loss of a node.", count(replicas, "replica",
+			"replicas"), count(len(b.regions()), "region", "regions"))
 	}
 	if hint := b.regionPromiseHint(p); hint != "" {
 		p.why = append(p.why, hint)
@@ -47,9 +47,9 @@ func (b *builder) promised(draft *regions.Topology) promise {
 
 func whileText(f regions.Failure) string {
 	if f == "" || f == regions.FailureNone {
-		return "; while a replica restarts, nothing else can fail safely"
+		return ", but no further failure while a replica restarts"
 	}
-	return fmt.Sprintf(", and any one %s while a replica restarts", f)
+	return fmt.Sprintf(", and the loss of one %s while a replica restarts", f)
 }
 
 // regionPromiseHint asks validation what surviving a region would need.
@@ -61,7 +61,7 @@ func (b *builder) regionPromiseHint(p promise) string {
 	for _, problem := range problems.Errors() {
 		if _, change, known := strings.Cut(problem.Hint, regions.RepairFor(regions.FailureRegion)); known &&
 			problem.Code == "promise-not-kept" {
-			return "To survive the loss of a region: " + change + "."
+			return "To tolerate the loss of one region, " + change + "."
 		}
 	}
 	return ""
@@ -114,10 +114,11 @@ func (b *builder) request() (cpu, memory, why string) {
 		}
 	}
 	if milli == 0 || bytes == 0 {
-		return cpu, memory, "This is a guess, since no node says how much it has. Requests equal limits, so that no neighbour takes what " +
-			"the database needs."
+		return cpu, memory, "An estimate, because no node reports its capacity. Requests equal limits (Guaranteed QoS), so other pods " +
+			"cannot starve the database."
 	}
-	return cpu, memory, "At most half of the smallest node. Requests equal limits, so that no neighbour takes what the database needs."
+	return cpu, memory, "At most half the capacity of the smallest node. Requests equal limits (Guaranteed QoS), so other pods cannot " +
+		"starve the database."
 }
 
 // smallerKnown is the smaller of two amounts, of which 0 is not known.

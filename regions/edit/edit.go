@@ -14,7 +14,7 @@ import (
 )
 
 // errUnproven ends an edit of which it could not be shown that it changes the wanted numbers alone.
-var errUnproven = errors.New("the number is written in a way that quorate cannot change safely: change it by hand")
+var errUnproven = errors.New("quorate cannot safely edit the replica count in this YAML syntax: edit the file manually")
 
 // splice replaces the bytes from start up to end by text.
 type splice struct {
@@ -132,7 +132,7 @@ func (e *editor) replace(key, value *yaml.Node, number int) error {
 	case value.Anchor != "" && e.aliased[value]:
 		return e.shared(value)
 	case value.Kind != yaml.ScalarNode || value.Style&^yaml.TaggedStyle != 0:
-		return fmt.Errorf("line %d does not hold a plain number: change it by hand", value.Line)
+		return fmt.Errorf("the value on line %d is not a plain number: edit the file manually", value.Line)
 	case value.Value == "": // a key without a value
 		end, ok := e.tokenEnd(key)
 		if !ok {
@@ -155,8 +155,8 @@ func (e *editor) splice(start, end int, expected, text string) error {
 }
 
 func (e *editor) shared(n *yaml.Node) error {
-	return fmt.Errorf("line %d is an anchor (&%s) that other places in the file use, so they would change too: write the value out in "+
-		"each place first", n.Line, n.Anchor)
+	return fmt.Errorf("line %d defines a YAML anchor (&%s), so editing it would also change its aliases: replace each alias with its "+
+		"value first", n.Line, n.Anchor)
 }
 
 // spliced are the bytes with every splice made.

@@ -24,7 +24,7 @@ func (e *editor) cluster(name string) (*yaml.Node, error) {
 			return found, err
 		}
 	}
-	return nil, fmt.Errorf("the file has no cluster of that name")
+	return nil, fmt.Errorf("the topology file has no cluster with this name")
 }
 
 func (e *editor) clusterIn(region *yaml.Node, name string) (*yaml.Node, error) {
@@ -68,8 +68,8 @@ func value(mapping *yaml.Node, key string) *yaml.Node {
 func (e *editor) own(n *yaml.Node) error {
 	switch {
 	case n.Kind == yaml.AliasNode:
-		return fmt.Errorf("line %d is an alias (*%s), so other places in the file would change too: write the "+
-			"value out in each place first", n.Line, n.Value)
+		return fmt.Errorf("line %d is a YAML alias (*%s), so editing it would also change other parts of the file: replace each alias "+
+			"with its value first", n.Line, n.Value)
 	case n.Anchor != "" && e.aliased[n]:
 		return e.shared(n)
 	}
@@ -91,7 +91,7 @@ func (e *editor) field(mapping *yaml.Node, key string) (name, found *yaml.Node, 
 // pair finds a key of a mapping and its value; both nil where the mapping has no such key.
 func (e *editor) pair(mapping *yaml.Node, key string) (name, found *yaml.Node, err error) {
 	if mapping.Kind != yaml.MappingNode {
-		return nil, nil, fmt.Errorf("line %d has no fields", mapping.Line)
+		return nil, nil, fmt.Errorf("line %d is not a YAML mapping", mapping.Line)
 	}
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {

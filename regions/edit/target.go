@@ -43,7 +43,8 @@ func Resolve(t *regions.Topology, targets []string) ([]Change, error) {
 		problems = append(problems, err)
 		for _, c := range changes {
 			if other, twice := asked[c.place()]; twice {
-				problems = append(problems, fmt.Errorf("%s and %s both set the replicas of %s: remove one of them", other, text, c.place()))
+				problems = append(problems, fmt.Errorf("%s and %s both set the replica count of %s: remove one of them", other, text,
+					c.place()))
 				continue
 			}
 			asked[c.place()] = text
@@ -62,15 +63,15 @@ func Resolve(t *regions.Topology, targets []string) ([]Change, error) {
 func resolve(t *regions.Topology, text string) ([]Change, error) {
 	name, number, ok := strings.Cut(text, "=")
 	if !ok || name == "" {
-		return nil, fmt.Errorf("%q does not say what to scale: write REGION=N or CLUSTER=N, such as use1=5", text)
+		return nil, fmt.Errorf("%q is not a valid scale target: use REGION=N or CLUSTER=N, such as use1=5", text)
 	}
 	count, err := strconv.ParseUint(number, 10, 31)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %q is not a number of replicas: write a whole number from 0", text, number)
+		return nil, fmt.Errorf("%s: %q is not a valid replica count: use an integer of 0 or more", text, number)
 	}
 	name, pool, named := strings.Cut(name, "/")
 	if named && pool == "" {
-		return nil, fmt.Errorf("%s: the name of the pool is missing after the /", text)
+		return nil, fmt.Errorf("%s: the pool name is missing after the /", text)
 	}
 	clusters := clustersOf(t, name)
 	if len(clusters) == 0 {
@@ -136,7 +137,8 @@ func present(t *regions.Topology, c regions.Cluster, pool string) (Change, error
 	slices.Sort(names)
 	switch {
 	case pool == "" && len(names) > 1:
-		return change, fmt.Errorf("cluster %s has several pools: write %s/POOL=N with one of %s", c.Name, c.Name, strings.Join(names, ", "))
+		return change, fmt.Errorf("cluster %s has several pools: use %s/POOL=N, where POOL is one of %s", c.Name, c.Name,
+			strings.Join(names, ", "))
 	case pool == "":
 		pool = names[0]
 	case !slices.Contains(names, pool):

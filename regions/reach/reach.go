@@ -54,7 +54,7 @@ func accept(ctx context.Context, l net.Listener) error {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
-			return fmt.Errorf("accept at %s: %w", l.Addr(), err)
+			return fmt.Errorf("accept a connection on %s: %w", l.Addr(), err)
 		}
 		_ = conn.Close() // that it could be opened is all that is asked
 	}

@@ -39,11 +39,11 @@ func readChanges() (map[string]change, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(changesFile))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&changes); err != nil {
-		return nil, fmt.Errorf("read what changes do: %w", err)
+		return nil, fmt.Errorf("read changes.yaml: %w", err)
 	}
 	for path, c := range changes {
 		if c.Later.text() == "" {
-			return nil, fmt.Errorf("what a change of %s does: later is %q, which is none of its words", path, c.Later)
+			return nil, fmt.Errorf("changes.yaml: %s: later must be never, restarts or free, not %q", path, c.Later)
 		}
 	}
 	return changes, nil

@@ -9,14 +9,14 @@ metadata.name: {to: shop, later: never}
 spec.profile: {to: etcd, later: never}
 spec.base:
   {to: ./base-2, from: ./base, with: {spec.profile: generic, spec.podSecurity: null, spec.resources: null, spec.storage: null}, later: restarts,
-    but: if a pod template differs}
-spec.advertised: {later: free, but: but it has to say what the base does}
+    but: if it changes a pod template}
+spec.advertised: {later: free, but: but it must match your own manifests}
 spec.container:
   {to: db, later: free, with: {spec.profile: generic, spec.base: ./base, spec.podSecurity: null, spec.resources: null, spec.storage: null}}
 spec.image: {to: "cockroachdb/cockroach:v25.4.1", later: restarts}
 spec.namespace: {to: databases, later: never}
-spec.storage.size: {to: 200Gi, later: free, but: but a smaller one takes new disks}
-spec.storage.className: {to: premium-ssd, later: never, but: but replicas can move to new disks}
+spec.storage.size: {to: 200Gi, later: free, but: but shrinking requires new volumes}
+spec.storage.className: {to: premium-ssd, later: never, but: except by moving the replicas to new volumes}
 spec.resources.requests: {to: {cpu: "8", memory: 16Gi}, later: restarts}
 spec.resources.limits: {to: {memory: 32Gi}, later: restarts}
 spec.components: {to: [./components/metrics], later: restarts, but: if it changes a pod template}
@@ -27,19 +27,19 @@ spec.survive.voters: {to: 5, later: free}
 spec.survive.model:
   {to: quorum-group, from: ranges, later: free, with: {spec.profile: generic, spec.base: ./base, spec.podSecurity: null, spec.resources: null,
     spec.storage: null}}
-spec.tls.mode: {to: disabled, later: never, but: but an etcd can be given certificates}
+spec.tls.mode: {to: disabled, later: never, but: except that TLS can be enabled for etcd}
 spec.tls.certificates: {from: optional, to: required, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
 spec.tls.directory: {later: restarts}
 spec.tls.issuer:
   {from: {name: ca, kind: ClusterIssuer}, to: {name: other-ca, kind: ClusterIssuer}, with: {spec.tls.mode: cert-manager}, later: never,
-    but: unless all replicas trust both (`tls.alsoTrust`)}
+    but: unless all replicas trust both CAs (`tls.alsoTrust`)}
 spec.tls.files: {later: free}
 spec.tls.services: {later: free}
 spec.tls.alsoTrust: {later: free}
 spec.tls.handOn: {to: enabled, with: {spec.tls.mode: cert-manager, spec.tls.issuer: {name: ca, kind: ClusterIssuer}}, later: free}
 spec.dataChecks: {to: enabled, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
 spec.dataQuota:
-  {to: 4Gi, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts, but: but it is not lowered below the data}
+  {to: 4Gi, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts, but: but not below the current data size}
 spec.scaleInProtection: {to: enabled, later: free}
 spec.membership: {to: dynamic, with: {spec.profile: etcd, spec.image: "quay.io/coreos/etcd:v3.6.16"}, later: restarts}
 spec.spread:
@@ -47,7 +47,7 @@ spec.spread:
     with: {spec.base: ./nodes, spec.tls.mode: disabled, spec.podSecurity: null, spec.resources: null, spec.storage: null}}
 spec.podSecurity: {from: null, to: restricted, later: restarts}
 spec.networkPolicy: {to: {clients: [{namespace: shop}]}, later: free}
-spec.locality.zone: {to: statefulSetPerZone, later: never}
+spec.locality.zone: {to: none, later: restarts, but: but not to or from `statefulSetPerZone`}
 spec.dns.zone: {to: other.db.internal, later: never}
 spec.dns.ttl: {to: 30s, later: free}
 spec.dns.authorities: {to: ["10.0.0.53:53"], later: free}
@@ -63,15 +63,16 @@ spec.regions[].name: {to: us-east4, later: restarts}
 spec.regions[].clusters[].name: {to: use4, later: never}
 spec.regions[].clusters[].context: {to: prod-us-east1, later: free}
 spec.regions[].clusters[].namespace: {to: databases, later: never}
-spec.regions[].clusters[].replicas: {to: 4, later: free, but: "but only upwards, and not the members of an etcd"}
-spec.regions[].clusters[].pools: {later: free, but: but only upwards with profile generic}
-spec.regions[].clusters[].zones: {to: [us-east1-b, us-east1-c], later: free, but: but not with one StatefulSet for each zone}
+spec.regions[].clusters[].replicas:
+  {to: 4, later: free, but: "up or down; etcd requires `membership: dynamic`, and profile generic can only scale up"}
+spec.regions[].clusters[].pools: {later: free, but: but profile generic can only scale up}
+spec.regions[].clusters[].zones: {to: [us-east1-b, us-east1-c], later: free, but: but with `statefulSetPerZone` you can only append zones}
 spec.regions[].clusters[].domain: {to: corp.example, later: restarts}
 spec.regions[].clusters[].dnsServers: {to: [10.96.0.54], later: never}
 spec.regions[].clusters[].podCIDRs: {to: [10.1.0.0/16, 10.9.0.0/16], later: free}
 spec.regions[].clusters[].apiServer: {to: "https://10.0.1.10:6443", later: free}
 spec.regions[].clusters[].image: {to: "registry.example.com/cockroach:v25.4.0", later: restarts}
-spec.regions[].clusters[].storage: {to: {size: 200Gi}, later: free, but: but a smaller size or another class takes new disks}
+spec.regions[].clusters[].storage: {to: {size: 200Gi}, later: free, but: but a smaller size or a different StorageClass requires new volumes}
 spec.regions[].clusters[].resources: {to: {requests: {cpu: "8"}}, later: restarts}
 spec.regions[].clusters[].components: {to: [./components/metrics], later: restarts, but: if it changes a pod template}
 spec.regions[].clusters[].patches: {to: [{path: ./patches/priority.yaml}], later: restarts, but: if it changes a pod template}

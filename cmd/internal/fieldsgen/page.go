@@ -24,14 +24,17 @@ type field struct {
 	AdditionalProperties json.RawMessage
 }
 
-const head = `# Every field of a topology
+const head = `# Topology reference
 
-A topology is one file, by default ` + "`topology.yaml`" + `. ` + "`quorate init`" + ` writes a first one with a comment for each choice,
-` + "`quorate validate`" + ` checks it, and [editors can complete it](../schema/README.md). [] stands for the entries of a list.
-Times are written like ` + "`30s`, `15m` or `1h30m`" + `.
+A topology is a single file, ` + "`topology.yaml`" + ` by default. ` + "`quorate init`" + ` generates one with a comment for each choice,
+` + "`quorate validate`" + ` checks it, and the [JSON Schema](../schema/README.md) provides completion in editors. In field paths, [] stands
+for the entries of a list. Durations are written like ` + "`30s`, `15m` or `1h30m`" + `.
 
-*Later* says whether a field can change once the database is installed: *yes* restarts no replica; *yes, restarts replicas* restarts those that it
-concerns, one at a time; *no* is refused by ` + "`quorate plan`" + `, which says why and what to do instead.
+The *Mutable* column shows whether a field can be changed after installation:
+
+- *yes*: no replica restarts.
+- *yes, restarts replicas*: the affected replicas restart one at a time.
+- *no*: ` + "`quorate plan`" + ` refuses the change, and explains why and what to do instead.
 `
 
 // page is the whole page: a section for each object, in the order in which people write them.
@@ -58,7 +61,7 @@ func (w *writer) section(path string, object *field) {
 	if path != "" {
 		fmt.Fprintf(&w.out, "\n## %s\n\n%s\n", path, inYAML(object, sentence(last(path), object.Description)))
 	}
-	w.out.WriteString("\n| Field | What it is | Default | Example | Later |\n|---|---|---|---|---|\n")
+	w.out.WriteString("\n| Field | Description | Default | Example | Mutable |\n|---|---|---|---|---|\n")
 	names := order(object)
 	var below []func()
 	for _, name := range names {

@@ -27,14 +27,13 @@ func run(args []string) error {
 	return nil
 }
 
-const head = `# The problems of a topology
+const head = `# Validation problems
 
-What ` + "`quorate validate`" + ` can find, by code. Codes are stable: scripts may match on them, in ` +
-	"`quorate validate --output json`" + ` too. An error
-makes the topology invalid (exit 10); a warning does not; a note states what was computed. Each problem comes with its line,
-its path and what to do about it.
+This page lists the problems that ` + "`quorate validate`" + ` reports, by code. Codes are stable, so scripts can match on them, including in
+` + "`quorate validate --output json`" + `. An error makes the topology invalid (exit code 10); a warning does not; a note is informational,
+such as a computed default. Each problem is reported with its line number, its field path and a suggested fix.
 
-| code | severity | meaning |
+| Code | Severity | Meaning |
 |---|---|---|
 `
 

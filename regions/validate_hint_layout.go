@@ -1,0 +1,63 @@
+package regions
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	// maxSuggestedSize limits the regions and the replicas of a suggested layout.
+	maxSuggestedSize = 9
+	// suggestedRangeVoters is the number of voters in a suggested layout of model ranges. More would allow fewer regions on paper, but
+	// survive.voters does not apply to a database's system ranges, which keep five.
+	suggestedRangeVoters = 5
+)
+
+// regionTolerantSizes returns the replicas per region of a layout that tolerates the loss of a region while one more replica is down. It
+// adds as few regions as possible, and then uses as few replicas as possible. It is nil if the model has no such layout.
+func regionTolerantSizes(model Model, present int) []int {
+	goal := repair{failure: FailureRegion, whileUpdating: FailureRegion}
+	for regions := min(present, maxSuggestedSize); regions <= maxSuggestedSize; regions++ {
+		for total := regions; total <= maxSuggestedSize; total++ {
+			if model == ModelQuorumGroup && total%2 == 0 {
+				continue // validation warns of an even group
+			}
+			layout := Layout{Model: model, Voters: suggestedRangeVoters, Promise: FailureRegion}
+			sizes := make([]int, regions)
+			for i := range total {
+				region := strconv.Itoa(i % regions)
+				layout.Members = append(layout.Members, Member{ID: ReplicaID{Cluster: region, Ordinal: i / regions}, Region: region})
+				sizes[i%regions]++
+			}
+			if goal.isKept(layout, 1) {
+				return sizes
+			}
+		}
+	}
+	return nil
+}
+
+// describeLayout describes a result of regionTolerantSizes, with the settings that have to change along with it.
+func (c promiseHint) describeLayout(sizes []int) string {
+	total, terms := 0, make([]string, len(sizes))
+	for i, size := range sizes {
+		total, terms[i] = total+size, strconv.Itoa(size)
+	}
+	parts := []string{fmt.Sprintf("use %s in %d regions (%s)", replicas(total), len(sizes), strings.Join(terms, "+"))}
+	if slices.Max(sizes) == 1 {
+		parts[0] = fmt.Sprintf("use %d regions with exactly 1 replica each", len(sizes))
+	}
+	if c.t.Spec.Rollout.MaxUnavailable > 1 {
+		parts = append(parts, "set rollout.maxUnavailable: 1")
+	}
+	s, voters := c.t.Spec.Survive, total
+	if s.Model == ModelRanges {
+		voters = suggestedRangeVoters
+	}
+	if s.Voters != voters && (s.Model == ModelRanges || c.written("spec.survive.voters")) {
+		parts = append(parts, fmt.Sprintf("set survive.voters: %d", voters))
+	}
+	return strings.Join(parts, ", and ")
+}

@@ -1,0 +1,67 @@
+package regions
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestRegionTolerantSizes checks the suggested layouts, and that validation accepts each with whileUpdating: region.
+func TestRegionTolerantSizes(t *testing.T) {
+	for _, tt := range []struct {
+		model   Model
+		present int
+		want    []int
+	}{
+		{ModelQuorumGroup, 1, []int{3, 3, 3}},
+		{ModelQuorumGroup, 3, []int{3, 3, 3}},
+		{ModelQuorumGroup, 4, []int{2, 2, 2, 1}},
+		{ModelQuorumGroup, 5, []int{1, 1, 1, 1, 1}},
+		{ModelRanges, 1, []int{1, 1, 1, 1, 1}},
+		{ModelRanges, 3, []int{1, 1, 1, 1, 1}},
+		{ModelRanges, 6, []int{1, 1, 1, 1, 1, 1}},
+		{ModelRanges, 40, []int{1, 1, 1, 1, 1, 1, 1, 1, 1}},
+	} {
+		sizes := regionTolerantSizes(tt.model, tt.present)
+		if !slices.Equal(sizes, tt.want) {
+			t.Errorf("%s with %d regions: got %v, want %v", tt.model, tt.present, sizes, tt.want)
+		}
+		var layout shape
+		for _, size := range sizes {
+			layout = append(layout, []int{size})
+		}
+		if _, problems := Parse(withModel(tt.model, "", layout), ""); len(problems.Errors())+len(problems.Warnings()) > 0 {
+			t.Errorf("%s with %v:\n%v", tt.model, sizes, problems)
+		}
+	}
+}
+
+// TestHintNamesRegionTolerantLayout covers layouts that no small change can repair.
+func TestHintNamesRegionTolerantLayout(t *testing.T) {
+	for _, tt := range []struct {
+		model  Model
+		voters string
+		layout shape
+		want   string
+	}{
+		{ModelRanges, "", usual(), "use 5 regions with exactly 1 replica each"},
+		{ModelRanges, ", voters: 7", shape{{5}, {5}, {5}}, "use 5 regions with exactly 1 replica each, and set survive.voters: 5"},
+		{ModelQuorumGroup, "", shape{{11}}, "use 9 replicas in 3 regions (3+3+3)"},
+		{ModelQuorumGroup, ", voters: 11", shape{{11}}, "use 9 replicas in 3 regions (3+3+3), and set survive.voters: 9"},
+	} {
+		_, problems := Parse(withModel(tt.model, tt.voters, tt.layout), "")
+		i := slices.IndexFunc(problems, func(p Problem) bool { return p.Code == codeUpdatePromiseNotKept })
+		if i < 0 || !strings.HasSuffix(problems[i].Hint, tt.want) {
+			t.Errorf("%s with %v: no hint ends in %q:\n%v", tt.model, tt.layout, tt.want, problems)
+		}
+	}
+}
+
+// withModel returns a CockroachDB or etcd topology that must tolerate the loss of a region during updates.
+func withModel(model Model, voters string, layout shape) []byte {
+	text := cockroach("{failure: region, whileUpdating: region"+voters+"}", layout)
+	if model == ModelQuorumGroup {
+		text = strings.NewReplacer("profile: cockroachdb", "profile: etcd", "cockroachdb/cockroach:v25.4.1", "etcd:v3.6.16").Replace(text)
+	}
+	return []byte(text)
+}
