@@ -88,7 +88,8 @@ func TestDataQuota(t *testing.T) {
 			at := slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookDisarm })
 			assert.Equal(t, at >= 0, tt.disarms)
 			assert.Equal(t, plan.Summary.Disruptive, tt.restarts)
-			assert.Equal(t, strings.Count(strings.ToLower(strings.Join(plan.Notes, " ")), "quota"), tt.notes, plan.Notes)
+			notes := slices.DeleteFunc(slices.Clone(plan.Notes), func(n string) bool { return !strings.Contains(n, "quota") })
+			assert.Equal(t, len(notes), tt.notes, plan.Notes)
 			for i, s := range plan.Steps {
 				assert.Equal(t, s.Payload.MayBeFull, i <= at, s.ID)
 				assert.Assert(t, at < 0 || i < at || !s.Disruptive(), s.ID)

@@ -117,7 +117,7 @@ func TestASetThatEndsIsNotCalledGone(t *testing.T) {
 			}
 			p := test.build(in)
 			assert.Assert(t, slices.Contains(refused(p), test.code), remarks(p))
-			assert.Assert(t, !strings.Contains(remarks(p), "bank is gone"), remarks(p))
+			assert.Assert(t, !strings.Contains(remarks(p), "bank is missing"), remarks(p))
 		})
 	}
 }

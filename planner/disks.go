@@ -107,7 +107,7 @@ func keepDisks(pic *picture, d *draft) {
 				Hint: wayOn(pic, s, ids),
 			})
 		default:
-			d.note(s.goingText(ids) + ". " + wayOn(pic, s, ids))
+			d.note(s.goingText(ids) + ". To recover, " + wayOn(pic, s, ids))
 		}
 	}
 }

@@ -122,7 +122,7 @@ func TestDisksThatGoWithTheirPods(t *testing.T) {
 		if len(p.DisksAtRisk) != test.risks {
 			t.Errorf("%s: it tells of %v, want %d", name, p.DisksAtRisk, test.risks)
 		}
-		if test.risks > 0 && !p.Destroys && !strings.Contains(remarks(p), "--lose-disk use1/bank-") {
+		if test.risks > 0 && !p.Destroys && !strings.Contains(remarks(p), "--discard-volume use1/bank-") {
 			t.Errorf("%s: it names no way on:\n%s", name, remarks(p))
 		}
 		checkEncoding(t, p)

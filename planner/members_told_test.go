@@ -17,13 +17,13 @@ func TestWhatMovesChange(t *testing.T) {
 		profile, layout string
 		edit            func(*crew)
 	}{
-		"list of members": {"etcd", static, func(c *crew) { c.clusters["usw1"].state.MemberList = &regions.MemberList{} }},
+		"member list": {"etcd", static, func(c *crew) { c.clusters["usw1"].state.MemberList = &regions.MemberList{} }},
 		"use1 1 → 2 replicas": {"etcd", five, func(c *crew) {
 			c.member("use1/bank-1").Learner = true
 			c.put("use1/bank", "pods=A,A~")
 		}},
 		"euw1/bank-0 replaced": {"etcd", static, func(c *crew) { c.founding(); c.replace = "euw1/bank-0" }},
-		"use1/bank-2 kept after all": {"cockroachdb", three, func(c *crew) {
+		"removal of use1/bank-2 cancelled": {"cockroachdb", three, func(c *crew) {
 			c.moves("use1/bank-2", regions.MoveLeaves)
 			c.member("use1/bank-2").Leaving = true
 		}},

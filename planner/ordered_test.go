@@ -51,7 +51,7 @@ func TestStartNamesThePool(t *testing.T) {
 		}
 	}
 	if want := []string{
-		"start 2 replicas of db in use1", "start 1 replica of proxy in use1", "start 1 replica of db in euw1",
+		"Start 2 replicas of db in use1", "Start 1 replica of proxy in use1", "Start 1 replica of db in euw1",
 	}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

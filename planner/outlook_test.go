@@ -29,7 +29,7 @@ func TestHowToUndoAPlan(t *testing.T) {
 	evacuation := planner.BuildEvacuate(in, planner.Evacuation{Region: "us"})
 	assert.DeepEqual(t, undo(evacuation), planner.Undo{Command: "quorate region restore us"})
 	release := planner.BuildRelease(in, []string{"use1"}, false)
-	assert.DeepEqual(t, undo(release), planner.Undo{Command: "quorate release --take-back use1"})
+	assert.DeepEqual(t, undo(release), planner.Undo{Command: "quorate release --undo use1"})
 	assert.DeepEqual(t, undo(planner.BuildDestroy(in, false)), planner.Undo{Command: "quorate apply"})
 	assert.Equal(t, len(undo(planner.BuildDestroy(in, true)).Final), 1)
 	drill := planner.Drill{Fault: planner.FaultRestart, Replicas: []regions.ReplicaID{in.Topology.Replicas()[0].ID}, What: "one"}
@@ -46,9 +46,10 @@ func TestHowToUndoAPlan(t *testing.T) {
 	w.image = "B"
 	in = w.input()
 	in.Now = time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
-	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply", First: "put the former values into the topology"})
+	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply",
+		First: "restore the previous values in the topology"})
 	in.GoesBack = true
-	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply --again"})
+	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply --reapply"})
 	in.GoesBack = false
 	onRecord(t, in)
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate rollback", Within: "72h"})
@@ -82,7 +83,7 @@ func TestNoWayBackFromAMinorVersion(t *testing.T) {
 	t.Parallel()
 	for image, want := range map[string]planner.Undo{
 		"v3.6.17": {Command: "quorate rollback"},
-		"v3.7.3":  {Final: []string{"etcd cannot go back to v3.6 once all replicas run v3.7"}},
+		"v3.7.3":  {Final: []string{"etcd cannot be downgraded to v3.6 once all replicas run v3.7"}},
 	} {
 		w := installed(t, deployment(t, "etcd", static, staticPlan))
 		for _, c := range w.clusters {

@@ -15,7 +15,7 @@ import (
 func TestTakenBackRefusal(t *testing.T) {
 	t.Parallel()
 	for outcome, next := range map[regions.Outcome]string{
-		regions.OutcomeDone: "change in the topology", regions.OutcomeFailed: "quorate rollback", "": "quorate rollback",
+		regions.OutcomeDone: "fix the cause in the topology", regions.OutcomeFailed: "quorate rollback", "": "quorate rollback",
 	} {
 		w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to("B"))
 		takesBack := planner.SetsDigest(w.input().Desired)

@@ -28,7 +28,7 @@ func refuseConflicts(pic *picture, d *draft, s *site, o regions.ObjectState) {
 		}
 		d.refuse(Refusal{
 			Code: "conflict", Cluster: s.name,
-			Message: fmt.Sprintf("%s: %s: %s was set to a different value by field manager %q%s", s.name, o.Ref,
+			Message: fmt.Sprintf("%s: %s: conflict in %s: a different value was set by field manager %q%s", s.name, o.Ref,
 				strings.Join(conflictFields(o.Conflicts, manager), ", "), manager, since(o.Conflicts, manager)),
 			Hint: hint,
 		})

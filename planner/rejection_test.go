@@ -77,7 +77,7 @@ func TestRejectionsOfMutableFields(t *testing.T) {
 	} {
 		message, hint := rejectionOf(t, c.kind, c.reason, "spec.serviceName")
 		assert.Check(t, strings.Contains(message, c.reason), message)
-		assert.Check(t, strings.Contains(hint, c.inHint) && !strings.Contains(hint, "put the old"), "%s: %s", c.reason, hint)
+		assert.Check(t, strings.Contains(hint, c.inHint) && !strings.Contains(hint, "restore the previous"), "%s: %s", c.reason, hint)
 	}
 }
 
@@ -116,7 +116,8 @@ func TestRejectionsOfImmutableFields(t *testing.T) {
 		for _, field := range c.fields {
 			assert.Check(t, strings.Contains(message, field+": old → new"), message)
 		}
-		assert.Check(t, !strings.Contains(message, "labels.mutable") && strings.Contains(hint, "put the old"), "%s; %s", message, hint)
+		assert.Check(t, !strings.Contains(message, "labels.mutable") && strings.Contains(hint, "restore the previous"), "%s; %s",
+			message, hint)
 		assert.Check(t, c.kind != "PersistentVolumeClaim" || !strings.Contains(hint, "delete"), hint)
 	}
 }
@@ -137,5 +138,5 @@ func TestRejectionWithBothKindsOfReasons(t *testing.T) {
 	t.Parallel()
 	message, hint := rejectionOf(t, "StatefulSet", invalidSet+"["+longPortName+", "+otherService+"]", "spec.serviceName")
 	assert.Check(t, strings.Contains(message, longPortName) && strings.Contains(message, otherService), message)
-	assert.Check(t, strings.Contains(hint, "ports[0].name") && strings.Contains(hint, "put the old"), hint)
+	assert.Check(t, strings.Contains(hint, "ports[0].name") && strings.Contains(hint, "restore the previous"), hint)
 }

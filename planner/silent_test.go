@@ -36,7 +36,7 @@ func checkSilence(t *testing.T, p *planner.Plan, gone string) {
 	if got := p.Unreachable(); !slices.Equal(got, []string{gone}) {
 		t.Fatalf("unreachable: %v", got)
 	}
-	if !slices.ContainsFunc(p.Notes, func(n string) bool { return strings.HasPrefix(n, gone+" ") }) {
+	if !slices.ContainsFunc(p.Notes, func(n string) bool { return strings.HasPrefix(n, "cluster "+gone+" ") }) {
 		t.Errorf("no note names %s: %v", gone, p.Notes)
 	}
 	if !p.Promise.InForce {

@@ -273,7 +273,7 @@ func TestAllAreReplacedOnlyWithTheirSets(t *testing.T) {
 	assert.Equal(t, len(p.Refusals), 3, text(p))
 	for _, r := range p.Refusals {
 		assert.Equal(t, r.Code, "former-volumes")
-		assert.Equal(t, strings.Contains(r.Hint, "--new-disks"), r.Cluster != in.Observed[0].Cluster, "%s: %s", r.Cluster, r.Hint)
+		assert.Equal(t, strings.Contains(r.Hint, "--new-volumes-only"), r.Cluster != in.Observed[0].Cluster, "%s: %s", r.Cluster, r.Hint)
 	}
 }
 
@@ -341,6 +341,35 @@ func TestNotesOnVolumes(t *testing.T) {
 		assert.Assert(t, !strings.Contains(strings.Join(s.plan().Notes, "\n"), want))
 		change(s)
 		assert.Assert(t, strings.Contains(strings.Join(s.plan().Notes, "\n"), want), "%s\n%s", want, text(s.plan()))
+	}
+}
+
+// A rollback changes no volume, and says so even if an interrupted expansion has not reached the StatefulSets.
+func TestRollbackSaysThatVolumesStay(t *testing.T) {
+	t.Parallel()
+	const cannotShrink = "the volume expansion is not rolled back, because volumes cannot shrink: the PVCs in "
+	for name, test := range map[string]struct {
+		change func(*store)
+		want   []string
+	}{
+		"same volumes": {func(*store) {}, nil},
+		"expanded": {
+			func(s *store) { s.want.Size = "5Gi" },
+			[]string{cannotShrink + "use1, usw1 and euw1 stay at 10Gi (the earlier topology specifies 5Gi)"},
+		},
+		"partly expanded": {
+			func(s *store) { s.claims["usw1"] = has("20Gi", "ssd") },
+			[]string{cannotShrink + "usw1 stay at 20Gi (the earlier topology specifies 10Gi)"},
+		},
+		"another class": {func(s *store) { s.want.Class = "hdd" }, []string{
+			"volumes are not rolled back: the PVCs in use1, usw1 and euw1 keep their current size and StorageClass, which differ from " +
+				"the earlier topology",
+		}},
+	} {
+		s := newStore(t, "cockroachdb")
+		s.wish = func(in *planner.Input) { in.GoesBack = true }
+		test.change(s)
+		assert.Check(t, slices.Equal(s.plan().Notes, test.want), "%s: %q", name, s.plan().Notes)
 	}
 }
 

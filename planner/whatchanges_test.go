@@ -61,7 +61,7 @@ func TestWhatChanges(t *testing.T) {
 		}, "removed"},
 		"release": {usual(same), func(in planner.Input) *planner.Plan {
 			return planner.BuildRelease(in, []string{"use1"}, false)
-		}, "use1 released"},
+		}, "use1 partition released"},
 	} {
 		in := test.world.input()
 		plan := test.build(in)
