@@ -55,7 +55,7 @@ func TestKindsOfOthers(t *testing.T) {
 	assert.NilError(t, checked(t, strings.Replace(others, `image: "db:1"}]`, `image: "db:1"}, {name: side, image: " "}]`, 1)))
 	timetable := "---\napiVersion: batch/v1\nkind: CronJob\nmetadata: {name: c}\nspec: {schedule: '0 9 * * 7', jobTemplate: {spec: " +
 		"{template: {spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}}\n"
-	assert.ErrorContains(t, checked(t, set+headless+timetable), "Sunday is 0")
+	assert.ErrorContains(t, checked(t, set+headless+timetable), "0 for Sunday")
 }
 
 // An image with a variable left in starts no pod, wherever it stands; what is for the shell of a container stays.

@@ -51,7 +51,7 @@ func TestNodeThatIsAwayIsNoObstacle(t *testing.T) {
 	assert.Equal(t, len(dead.Found(nodes)), 2)
 	left := dead.Answer(nodes, nil, "bank-1.use1.bank.example.com")
 	assert.Equal(t, len(left), 1)
-	assert.Assert(t, strings.HasPrefix(left[0], "node 12 "), left[0])
+	assert.Assert(t, strings.HasPrefix(left[0], "CockroachDB node 12 "), left[0])
 }
 
 // TestObstaclesThatCannotBeAskedFor: if a release of the database lacks a table or a column, that is said once for each

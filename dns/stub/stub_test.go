@@ -132,7 +132,7 @@ func TestChainRefuses(t *testing.T) {
 	}
 	in = chainInput()
 	in.Services = nil
-	if _, err := Chain(in, "use1"); err == nil || !strings.Contains(err.Error(), "pool bank") {
+	if _, err := Chain(in, "use1"); err == nil || !strings.Contains(err.Error(), "StatefulSet bank") {
 		t.Errorf("no Service: %v", err)
 	}
 	if _, err := Delegation(bank(), nil); err == nil {

@@ -65,7 +65,7 @@ func TestTiesAreNoted(t *testing.T) {
 		"zone=b":           moving(t, vendors, start, "--locality=region=us-west1,zone=b"),
 		"nodeSelector":     moving(t, script, spec, "      nodeSelector: {pool: west}\n"+spec),
 		"externalIPs":      moving(t, script, "clusterIP: None", "externalIPs: [192.0.2.1]"),
-		"claim shared":     moving(t, script, spec, "      volumes: [{name: v, persistentVolumeClaim: {claimName: shared}}]\n"+spec),
+		"PVC shared":       moving(t, script, spec, "      volumes: [{name: v, persistentVolumeClaim: {claimName: shared}}]\n"+spec),
 		"ConfigMap absent": moving(t, script, spec, "      volumes: [{name: v, configMap: {name: absent}}]\n"+spec),
 	} {
 		m.Into[0].Offers.Nodes = []regions.NodeRoom{{Name: "a", Labels: map[string]string{"pool": "east"}}}
@@ -116,15 +116,15 @@ func TestFromTwoClusters(t *testing.T) {
 	}
 	a := two("--http-addr 0.0.0.0 --locality=region=us-east1").arrives(t)
 	assert.Check(t, a.refusals() == nil && a.says("base/clusters"), "%q %q", a.refusals(), a.notes)
-	two("--http-addr 127.0.0.1").refused(t, "use1: the database's command")
+	two("--http-addr 127.0.0.1").refused(t, "use1: the database command")
 }
 
 func TestNetworkPolicies(t *testing.T) {
 	const in, all = "podSelector: {matchLabels: {app: etcd}}, policyTypes: [Ingress], ", "{ipBlock: {cidr: 10.0.0.0/8}}"
 	for spec, shut := range map[string]string{
-		in + "ingress: [{from: [{podSelector: {}}]}]":                                    "10.2.0.0/16, at port 2379 and 2380",
+		in + "ingress: [{from: [{podSelector: {}}]}]":                                    "10.2.0.0/16 on port 2379 and 2380",
 		"podSelector: {}, policyTypes: [Egress]":                                         "egress",
-		in + "ingress: [{from: [" + all + "], ports: [{port: client}]}]":                 "at port 2380",
+		in + "ingress: [{from: [" + all + "], ports: [{port: client}]}]":                 "on port 2380",
 		in + "ingress: [{from: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.3.0.0/16]}}]}]": "euw1",
 		in + "ingress: [{from: [" + all + "], ports: [{port: 2379, endPort: 2380}]}]":    "",
 		in + "ingress: [{}]": "",

@@ -25,5 +25,5 @@ func TestReadBackup(t *testing.T) {
 		assert.Assert(t, got.Equal(want), "%q: %s", text, got)
 	}
 	_, err := answers.ReadBackup(hook, "ended yesterday\n")
-	assert.ErrorContains(t, err, `"yesterday" is not a time such as`)
+	assert.ErrorContains(t, err, `"yesterday" is not a valid timestamp`)
 }

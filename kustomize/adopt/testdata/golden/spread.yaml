@@ -1,4 +1,4 @@
-# etcd as it is to be. Applying this restarts each replica once, and then adds the new ones; `quorate plan` shows how.
+# Target multi-region topology of etcd. Applying it restarts each replica once, then adds the new replicas. Preview with `quorate plan`.
 apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: etcd}
@@ -7,21 +7,21 @@ spec:
   base: ./base
   image: example.com/etcd:v3.6.16
   container: etcd # the container that runs this image
-  # quorate gives the replicas their names in the zone, the seeds and their region, in variables.
+  # quorate passes each replica its cross-cluster DNS name, the seed DNS names and its region as environment variables.
   spread: enabled
-  components: [./spread] # changes the database's command so that it uses them
+  components: [./spread] # patches the database command to use those variables
   membership: dynamic # quorate adds and removes members, one at a time
-  tls: {mode: disabled} # as it runs now
-  locality: {zone: none} # the base says what the replicas know about zones
-  # The strongest promise that the new layout keeps. quorate status says when the data is spread as it needs.
+  tls: {mode: disabled} # matches the running database
+  locality: {zone: none} # availability zone awareness is configured in the base
+  # The strongest survival goal that the new layout meets. quorate status reports when data placement satisfies it.
   survive: {failure: region, voters: 3}
   # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
   scaleInProtection: enabled
-  # The replicas know each other as <pod>.<cluster>.<zone>, so the DNS of every cluster must find this zone: quorate dns stub.
+  # Replicas address each other as <pod>.<cluster>.<zone>, so every cluster must resolve this DNS zone: see `quorate dns stub`.
   dns:
     zone: bank.example.com
-    # No name server answers for this zone yet. Outside of a sandbox quorate needs one before it can run a plan: run `quorate dns serve`
-    # where the pods can reach it and list it here, such as authorities: ["10.0.0.53:53"], or see publish.serve.inCluster.
+    # No DNS server serves this zone yet. Outside a sandbox, quorate needs one to apply a plan: run `quorate dns serve`
+    # where the pods can reach it and list it here, for example authorities: ["10.0.0.53:53"], or see publish.serve.inCluster.
   regions:
     - name: us-west1
       clusters:
@@ -36,7 +36,7 @@ spec:
           namespace: bank
           replicas: 1
           patches:
-            # Replicas do not wait for one another to start. This cannot be changed later.
+            # Start replicas in parallel. This field is immutable.
             - target: {kind: StatefulSet, name: etcd}
               patch: |
                 - {op: add, path: /spec/podManagementPolicy, value: Parallel}
@@ -47,7 +47,7 @@ spec:
           namespace: bank
           replicas: 1
           patches:
-            # Replicas do not wait for one another to start. This cannot be changed later.
+            # Start replicas in parallel. This field is immutable.
             - target: {kind: StatefulSet, name: etcd}
               patch: |
                 - {op: add, path: /spec/podManagementPolicy, value: Parallel}

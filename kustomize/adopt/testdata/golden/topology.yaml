@@ -1,4 +1,4 @@
-# db as it runs now. Applying this restarts no pod; `quorate plan` shows what it changes.
+# Current topology of db. Applying it does not restart any pod. Preview with `quorate plan`.
 apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: db}
@@ -7,14 +7,14 @@ spec:
   base: ./base
   image: example.com/db:1.0
   container: db # the container that runs this image
-  locality: {zone: none} # the base says what the replicas know about zones
-  # The strongest promise that this layout keeps at rest. It is declared, not read from the database: its own
-  # replication (zone configurations, say) has to keep it too.
+  locality: {zone: none} # availability zone awareness is configured in the base
+  # The strongest survival goal that this layout meets in steady state. It is not read from the database: check that
+  # the database's replication settings (such as zone configurations) also meet it.
   survive: {model: quorum-group, failure: node, voters: 4}
   # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
   scaleInProtection: enabled
-  # The replicas keep the names by which they know each other. In this zone each gets a second one, <pod>.<cluster>.<zone>,
-  # for clients; quorate also uses it to check that a replica is back before it continues with the next one.
+  # Replicas keep their current host names. Each also gets the name <pod>.<cluster>.<zone> in this DNS zone. Clients can use it,
+  # and quorate checks it after restarting a replica, before continuing with the next.
   dns:
     zone: db.example.com
     authorities: ["10.0.0.53:53"]

@@ -1,5 +1,5 @@
-# The database as it was found running, without what API servers fill in. The overlays of `quorate render` add
-# namespace, replicas and image.
+# Manifests exported from the running database, without server-populated fields. The overlays from `quorate render`
+# set the namespace, replicas and image.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

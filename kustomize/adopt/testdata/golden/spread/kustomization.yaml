@@ -1,4 +1,4 @@
-# What spread.yaml changes in the base, in every cluster.
+# Changes that spread.yaml applies to the base in every cluster.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,6 +1,6 @@
-# With spread, the overlay of each cluster sets variables with a replica's name in the zone, and with where it finds the others.
-# command, args: as in the base, without the flags that said this for one cluster. From now on, change flags here.
-# Variables with a value: settings that suit the round trips between regions; an empty one hides that of a ConfigMap.
+# With spec.spread, each overlay sets environment variables for the replica's cross-cluster DNS name and its join addresses.
+# command, args: copied from the base, without the single-cluster name and join flags. From now on, edit flags here.
+# Variables with a value: tuning for cross-region latency. An empty value overrides a variable imported from a ConfigMap.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

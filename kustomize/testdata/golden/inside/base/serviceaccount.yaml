@@ -9,5 +9,5 @@ metadata:
     app.kubernetes.io/instance: "on"
     app.kubernetes.io/component: database
     app.kubernetes.io/managed-by: quorate
-# The database asks the Kubernetes API for nothing.
+# The database does not use the Kubernetes API.
 automountServiceAccountToken: false

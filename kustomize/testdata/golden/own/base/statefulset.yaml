@@ -10,18 +10,17 @@ metadata:
     app.kubernetes.io/component: database
     app.kubernetes.io/managed-by: quorate
 spec:
-  # replicas is in the overlay. Nothing in the pod template depends on it, nor on
-  # which other clusters there are: scaling and adding a region restart nobody.
+  # replicas is set in the overlay. The pod template depends neither on the replica count
+  # nor on the list of clusters, so scaling or adding a region restarts no pods.
   serviceName: bank
-  # All replicas start at once. Under OrderedReady the second would wait for the
-  # first to be ready, and after an outage of all of them the first would wait for
-  # a quorum of the others: a deadlock.
+  # Start all replicas in parallel. OrderedReady would deadlock after a full outage: the
+  # second replica waits for the first to be ready, and the first waits for a quorum.
   podManagementPolicy: Parallel
   updateStrategy:
-    # No partition: see the note in the overlay.
+    # quorate manages the partition: see the overlay's kustomization.yaml.
     type: RollingUpdate
-  # Data outlives a scale-in and the StatefulSet itself. The disk of a replica may
-  # go only after the database has moved everything off it.
+  # Retain PVCs on scale-down and when the StatefulSet is deleted. A replica's PVC may only
+  # be deleted after the database has moved all data off it.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -40,22 +39,21 @@ spec:
     spec:
       serviceAccountName: bank
       automountServiceAccountToken: false
-      # Without this a Service named cockroach would set COCKROACH_PORT and the
-      # like, which the database reads as its own settings.
+      # Otherwise a Service named cockroach would inject variables such as COCKROACH_PORT, which
+      # the database reads as configuration.
       enableServiceLinks: false
-      # SIGTERM drains the node: connections, transactions, then leases in rounds,
-      # each with a limit of its own (cluster settings server.shutdown.*). Together
-      # they take seconds by default, more on a node with many leases; the grace
-      # period must be longer, or the node is killed while it drains.
+      # On SIGTERM the node drains connections, transactions and then range leases. Each phase
+      # has its own timeout (cluster settings server.shutdown.*). Draining takes seconds by
+      # default, longer with many leases. The grace period must exceed that, or the node is
+      # killed while draining.
       terminationGracePeriodSeconds: 300
       securityContext:
-        # The image runs as root and its volume may belong to root, so that
-        # runAsNonRoot would break it.
+        # runAsNonRoot is not set: the image runs as root, and its volume may be owned by root.
         seccompProfile:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
-          # Required, not preferred: two replicas on one node fall together.
+          # Required, not preferred: one node failure must not take down two replicas.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -67,9 +65,9 @@ spec:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
-          # A zone whose nodes are all tainted (unreachable, not ready) does not
-          # count, or its zero replicas would keep a restarted replica of a healthy
-          # zone from being scheduled. For the same reason there is no minDomains.
+          # Ignore a zone whose nodes are all tainted (unreachable, not ready). Otherwise its count
+          # of zero would block the scheduling of a restarted replica in a healthy zone. minDomains
+          # is unset for the same reason.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
@@ -80,20 +78,19 @@ spec:
         - name: cockroachdb
           image: cockroachdb/cockroach:v25.4.1
           imagePullPolicy: IfNotPresent
-          # What is the same in every cluster; args, in the overlay, is what differs.
-          # The kubelet expands $(NAME); there is no shell, and SIGTERM reaches the
-          # database directly.
+          # Flags shared by all clusters; the overlay sets per-cluster flags in args. The kubelet
+          # expands $(NAME). No shell is used, so the database receives SIGTERM directly.
           command:
             - /cockroach/cockroach
             - start
             - --insecure
             - --listen-addr=:26257
             - --http-addr=:8080
-            # Five fixed names, repointed when regions come and go; the list never
-            # changes, since changing it would restart every replica.
+            # Five fixed seed DNS names, repointed when regions are added or removed. The list never
+            # changes, because that would restart every replica.
             - --join=join-0.bank.db.example.com:26257,join-1.bank.db.example.com:26257,join-2.bank.db.example.com:26257,join-3.bank.db.example.com:26257,join-4.bank.db.example.com:26257
             - --store=path=/cockroach/cockroach-data
-            # Shares of the container's memory limit.
+            # Fractions of the container's memory limit.
             - --cache=25%
             - --max-sql-memory=25%
             - --logtostderr=INFO
@@ -103,15 +100,15 @@ spec:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: metadata.name
-            # The API server copies the node's zone label to the pod when the pod is
-            # bound (KEP-4742, Kubernetes 1.35). A node without the label gives an
-            # empty value here, which the database refuses at start.
+            # The API server copies the node's zone label to the pod at binding (KEP-4742,
+            # Kubernetes 1.35). If the node has no such label, the value is empty and the database
+            # refuses to start.
             - name: ZONE
               valueFrom:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
-            # As many threads as CPUs granted, not as the node has.
+            # Match the thread count to the container's CPUs, not the node's.
             - name: GOMAXPROCS
               valueFrom:
                 resourceFieldRef:
@@ -124,10 +121,9 @@ spec:
             - name: http
               containerPort: 8080
               protocol: TCP
-          # Fails until the database is initialised, while the node drains, and while
-          # the node is not live. It cannot deadlock: no replica waits for another to
-          # be ready in order to start (Parallel) or to be found
-          # (publishNotReadyAddresses); it only keeps clients away.
+          # Fails before the database is initialised, while the node is draining, and while it is
+          # not live. It only controls client traffic and cannot deadlock: neither startup
+          # (Parallel) nor peer discovery (publishNotReadyAddresses) depends on readiness.
           readinessProbe:
             httpGet:
               path: /health?ready=1
@@ -136,11 +132,11 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
-          # No liveness and no startup probe: they would restart replicas which are
-          # slow because others are down, and so turn an overload into an outage.
-          # The vendor advises against them too (cloud/kubernetes/cockroachdb-statefulset.yaml);
-          # the process ends by itself when its disk stalls.
-          # Equal requests and limits: nothing else on the node takes what was promised.
+          # No liveness or startup probe: they would restart replicas that are slow because others
+          # are down, turning an overload into an outage. Cockroach Labs also advises against them
+          # (cloud/kubernetes/cockroachdb-statefulset.yaml). The process exits by itself on a disk
+          # stall.
+          # Requests equal limits, so other pods on the node cannot take these resources.
           resources:
             requests:
               cpu: "4"
@@ -154,8 +150,8 @@ spec:
           volumeMounts:
             - name: datadir
               mountPath: /cockroach/cockroach-data
-  # Immutable once created. apiVersion, kind and volumeMode are what the API server
-  # would fill in: written out, the field compares equal with the live one.
+  # Immutable. apiVersion, kind and volumeMode spell out the API server's defaults, so that
+  # this field shows no diff against the live object.
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -165,7 +161,7 @@ spec:
         accessModes:
           - ReadWriteOnce
         volumeMode: Filesystem
-        # Always named: default classes are often the slow ones.
+        # Always explicit, because the default StorageClass is often slow.
         storageClassName: ""
         resources:
           requests:

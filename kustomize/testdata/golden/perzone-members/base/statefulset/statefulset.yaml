@@ -10,16 +10,16 @@ metadata:
     app.kubernetes.io/component: database
     app.kubernetes.io/managed-by: quorate
 spec:
-  # replicas is in the overlay.
+  # replicas is set in the overlay.
   serviceName: kv
-  # All replicas start at once. Under OrderedReady, after an outage of all of them,
-  # one that cannot become ready would keep the others from starting.
+  # Start all replicas in parallel. With OrderedReady, after a full outage, a replica that
+  # cannot become ready would block the others from starting.
   podManagementPolicy: Parallel
   updateStrategy:
-    # No partition: see the note in the overlay.
+    # quorate manages the partition: see the overlay's kustomization.yaml.
     type: RollingUpdate
-  # Data outlives a scale-in and the StatefulSet itself. A member that comes back
-  # without its data has to be removed and added, and until then it may vote twice.
+  # Retain PVCs on scale-down and when the StatefulSet is deleted. A member that returns
+  # without its data must be removed and re-added; until then it could vote twice.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -38,22 +38,21 @@ spec:
     spec:
       serviceAccountName: kv
       automountServiceAccountToken: false
-      # etcd reads every variable ETCD_* as one of its flags, and a Service whose name
-      # begins with etcd would set some.
+      # etcd reads every ETCD_* environment variable as a flag, and a Service whose name starts
+      # with etcd would inject such variables.
       enableServiceLinks: false
-      # The preStop sleep and the member's own end: a leader first hands leadership
-      # over, for which it takes at most 5 s and two election timeouts
-      # (ServerConfig.ReqTimeout), then closes its connections and its files.
+      # Covers the preStop sleep and a graceful shutdown. A leader first transfers leadership,
+      # which takes at most 5 s plus two election timeouts (ServerConfig.ReqTimeout), then
+      # closes its connections and files.
       terminationGracePeriodSeconds: 60
       securityContext:
-        # The image runs as root, and its volume may belong to root alone (that of a
-        # host-path provisioner does, with mode 0750), so that runAsNonRoot would
-        # break it. Root has no capability here: see the container.
+        # runAsNonRoot is not set: the image runs as root, and its volume may be accessible only
+        # to root (host-path provisioners use mode 0750). The container drops all capabilities.
         seccompProfile:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
-          # Required, not preferred: two replicas on one node fall together.
+          # Required, not preferred: one node failure must not take down two replicas.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -61,44 +60,43 @@ spec:
                   app.kubernetes.io/name: etcd
                   app.kubernetes.io/instance: kv
                   app.kubernetes.io/component: database
-      # No spread over zones: every zone has a StatefulSet of its own, pinned to it.
+      # No topology spread constraint: each availability zone has its own pinned StatefulSet.
       containers:
         - name: etcd
           image: example.com/etcd:v3.6.16
           imagePullPolicy: IfNotPresent
-          # What is the same in every cluster; args, in the overlay, is what differs.
-          # The kubelet expands $(NAME); there is no shell in the image, and SIGTERM
-          # reaches etcd directly.
+          # Flags shared by all clusters; the overlay sets per-cluster flags in args. The kubelet
+          # expands $(NAME). The image has no shell, so etcd receives SIGTERM directly.
           command:
             - /usr/local/bin/etcd
-            # A directory of its own in the volume: etcd wants mode 0700, and the
-            # volume's root may hold lost+found.
+            # Use a subdirectory: etcd expects mode 0700, and the volume root may contain
+            # lost+found.
             - --data-dir=/var/lib/etcd/data
-            # Every replica of every cluster, as of the first start of all. Once a
-            # member has data the list is ignored, so that another one would restart
-            # all of them and add nobody: quorate refuses to change it.
+            # All replicas in all clusters at bootstrap. Members with data ignore this list, so
+            # changing it would restart every member without adding any. quorate refuses such a
+            # change.
             - --initial-cluster=kv-east-a-0.ea1=http://kv-east-a-0.ea1.kv.db.example.com:2380,kv-east-b-0.ea1=http://kv-east-b-0.ea1.kv.db.example.com:2380,kv-north-a-0.no1=http://kv-north-a-0.no1.kv.db.example.com:2380,kv-north-b-0.no1=http://kv-north-b-0.no1.kv.db.example.com:2380,kv-west-a-0.we1=http://kv-west-a-0.we1.kv.db.example.com:2380
             - --initial-cluster-state=new
-            # Goes into the IDs of the cluster and its members: a member of another
-            # deployment that is reached by mistake is refused.
+            # Used to derive the cluster and member IDs, so that a member of another deployment is
+            # rejected if it connects by mistake.
             - --initial-cluster-token=kv
             - --listen-peer-urls=http://0.0.0.0:2380
             - --listen-client-urls=http://0.0.0.0:2379
-            # Probes and metrics have a listener of their own, which answers from the
-            # start; the one for clients opens late where there is no quorum.
+            # Probes and metrics use a separate listener that is available from startup. The client
+            # listener opens late when there is no quorum.
             - --listen-metrics-urls=http://0.0.0.0:2381
-            # A heartbeat takes about the longest round trip between two members, and an
-            # election timeout at least ten of those (etcd.io, "Tuning"): the defaults of
-            # 100 ms and 1 s are for one data centre, these for regions up to 250 ms
-            # apart. All members must have the same.
+            # The heartbeat interval should be about the longest round-trip time between members,
+            # and the election timeout at least ten times that (etcd.io, "Tuning"). The defaults
+            # (100 ms and 1 s) suit one data centre; these values suit regions up to 250 ms apart.
+            # All members must use the same values.
             - --heartbeat-interval=250
             - --election-timeout=2500
-            # History is kept for an hour. Without compaction every change stays until
-            # the quota is used up, and then nothing can be written.
+            # Keep one hour of history. Without compaction, revisions accumulate until the quota is
+            # exhausted and writes are rejected.
             - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
-            # 2 GiB, etcd's own default, written out: the volume must be larger, since the
-            # write-ahead log and snapshots come on top.
+            # 2 GiB, the etcd default. The volume must be larger, because it also stores the
+            # write-ahead log and snapshots.
             - --quota-backend-bytes=2147483648
           env:
             - name: POD_NAME
@@ -106,7 +104,7 @@ spec:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: metadata.name
-            # As many threads as CPUs granted, not as the node has.
+            # Match the thread count to the container's CPUs, not the node's.
             - name: GOMAXPROCS
               valueFrom:
                 resourceFieldRef:
@@ -122,11 +120,10 @@ spec:
             - name: metrics
               containerPort: 2381
               protocol: TCP
-          # All checks of etcd 3.6 and 3.7 (etcdhttp/health.go) but linearizable_read,
-          # which needs a quorum: a member that lost its peers can still serve
-          # serializable reads, and taking it out of Services would not bring them
-          # back. Whether there is a quorum is asked of all regions by quorate's gate.
-          # A member that does not vote yet (a learner) is not ready.
+          # Runs all checks of etcd 3.6 and 3.7 (etcdhttp/health.go) except linearizable_read, which
+          # needs a quorum. A member that lost its peers can still serve serializable reads, and
+          # removing it from Services would not help. quorate's health check verifies the quorum
+          # from all regions. A learner (non-voting member) is not ready.
           readinessProbe:
             httpGet:
               path: /readyz?exclude=linearizable_read
@@ -135,9 +132,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
-          # A read of the member's own data: it fails where this member hangs, never
-          # because others are down, so that no outage of a quorum restarts anybody.
-          # Patient, since a slow disk is not mended by a restart.
+          # A local read: it fails only if this member hangs, so quorum loss never restarts pods.
+          # The threshold is generous, because a restart does not fix a slow disk.
           livenessProbe:
             httpGet:
               path: /livez
@@ -146,8 +142,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 15
             failureThreshold: 8
-          # Until it has read its log a member does not listen; one with much data may
-          # take long. It is given half an hour before liveness counts.
+          # A member does not listen until it has replayed its log, which can be slow with a large
+          # database. Allow 30 minutes before the liveness probe takes over.
           startupProbe:
             httpGet:
               path: /livez
@@ -158,11 +154,11 @@ spec:
             failureThreshold: 360
           lifecycle:
             preStop:
-              # The kubelet's own sleep (KEP-3960), since the image has no shell: etcd
-              # goes on serving until the endpoints of Services no longer name it.
+              # Keep serving until the pod is removed from Service endpoints. Uses the kubelet's
+              # sleep action (KEP-3960), because the image has no shell.
               sleep:
                 seconds: 5
-          # Equal requests and limits: nothing else on the node takes what was promised.
+          # Requests equal limits, so other pods on the node cannot take these resources.
           resources:
             requests:
               cpu: "1"
@@ -173,7 +169,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             privileged: false
-            # It writes to its volume alone, which belongs to the user it runs as.
+            # etcd writes only to its data volume, which its user owns.
             readOnlyRootFilesystem: true
             capabilities:
               drop:
@@ -181,8 +177,8 @@ spec:
           volumeMounts:
             - name: datadir
               mountPath: /var/lib/etcd
-  # Immutable once created. apiVersion, kind and volumeMode are what the API server
-  # would fill in: written out, the field compares equal with the live one.
+  # Immutable. apiVersion, kind and volumeMode spell out the API server's defaults, so that
+  # this field shows no diff against the live object.
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -192,8 +188,8 @@ spec:
         accessModes:
           - ReadWriteOnce
         volumeMode: Filesystem
-        # Always named: default classes are often the slow ones, and etcd waits for
-        # every write to reach the disk.
+        # Always explicit, because the default StorageClass is often slow and etcd syncs every
+        # write to disk.
         storageClassName: fast-ssd
         resources:
           requests:

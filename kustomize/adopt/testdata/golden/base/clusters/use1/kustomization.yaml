@@ -1,4 +1,4 @@
-# What cluster use1 has for itself: its overlay adds this to the base.
+# Resources and patches specific to cluster use1. Its overlay applies them on top of the base.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,4 +1,4 @@
-# What cluster usw1 has for itself: its overlay adds this to the base.
+# Resources and patches specific to cluster usw1. Its overlay applies them on top of the base.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,4 +1,4 @@
-# How this ConfigMap differs in cluster usw1.
+# Overrides for this ConfigMap in cluster usw1.
 - op: replace
   path: /data/region
   value: usw1

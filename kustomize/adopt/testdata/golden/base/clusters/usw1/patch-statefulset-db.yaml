@@ -1,4 +1,4 @@
-# How this StatefulSet differs in cluster usw1.
+# Overrides for this StatefulSet in cluster usw1.
 - op: test
   path: /spec/template/spec/containers/0/name
   value: db

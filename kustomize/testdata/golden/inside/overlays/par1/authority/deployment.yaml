@@ -11,7 +11,8 @@ metadata:
     app.kubernetes.io/component: dns-authority
     app.kubernetes.io/managed-by: quorate
 spec:
-  # Each answers from what it watches itself: there is no leader, and nothing to agree on.
+  # The replicas are independent: each serves records from its own watches, without leader
+  # election.
   replicas: 2
   revisionHistoryLimit: 3
   strategy:
@@ -32,26 +33,27 @@ spec:
         app.kubernetes.io/component: dns-authority
         app.kubernetes.io/managed-by: quorate
       annotations:
-        # Of the Corefile and of what the topology says about names: a change of it begins new pods.
+        # Hash of the Corefile and the topology's DNS settings. A change rolls the pods.
         quorate.dev/authority: sha256:1ce982cd1703fe4ef2b0f5a4d78d278369c58401995f27536211ce4fc93ae564
     spec:
       serviceAccountName: quorate-dns-on-pod
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # So that /etc/resolv.conf names the cluster's own DNS, to which the forwarder passes on.
+      # Points /etc/resolv.conf at the cluster DNS, which is the forwarder's upstream.
       dnsPolicy: ClusterFirst
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
-        # Lets the group read the mounted credentials, which nobody else may.
+        # Only this group can read the mounted credentials.
         fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
-          # Preferred, not required: with one node, or one left, a new pod must start beside the old one.
+          # Preferred, not required: if only one node is available, the new pod must be able to
+          # start next to the old pod.
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
@@ -82,19 +84,20 @@ spec:
             - --in-cluster=par1
             - --file=/etc/quorate/topology/topology.yaml
             - --credentials=/etc/quorate/credentials
-            # Loopback alone: pods ask the forwarder, and quorate itself comes through the API server (port-forward).
+            # Loopback only: pods query the forwarder, and the quorate CLI connects by port-forward.
             - --listen=127.0.0.1:1054
             - --health=:1055
-            # What is known of all clusters, for this container's next start: names of one that is away by then stay. For new
-            # pods it stands beside the credentials.
+            # Saves the last known records of all clusters, so that an unreachable cluster still
+            # resolves after a container restart. New pods read a copy that is stored with the
+            # credentials.
             - --state=/var/lib/quorate/state.json
             - --log-level=info
-            # pool=governing Service, which gives the pool's pods their names.
+            # Maps each StatefulSet to the governing Service that publishes its pod addresses.
             - --service=on=on
           env:
-            # A partition eats packets in silence. client-go reads from these how long a connection may be
-            # silent before it is asked for a sign of life, and how long that may take: a watch that hangs ends after
-            # at most 10 seconds, where client-go's own 30 and 15 would leave it hanging for 45.
+            # A network partition drops packets silently. These set client-go's HTTP/2 idle and ping
+            # timeouts, so that a hung watch is detected within 10 seconds instead of the default 45
+            # (30 + 15).
             - name: HTTP2_READ_IDLE_TIMEOUT_SECONDS
               value: "5"
             - name: HTTP2_PING_TIMEOUT_SECONDS
@@ -103,8 +106,8 @@ spec:
             - name: health
               containerPort: 1055
               protocol: TCP
-          # Ready once this cluster was read. Another one that cannot be reached must not take the
-          # names of all clusters away.
+          # Ready once the local cluster is synced. An unreachable remote cluster must not take down
+          # DNS for all clusters.
           readinessProbe:
             httpGet:
               path: /readyz
@@ -121,7 +124,8 @@ spec:
             failureThreshold: 3
           lifecycle:
             preStop:
-              # Outlasts the forwarder's lameduck, which goes on asking. The image has no shell.
+              # Outlasts the forwarder's lameduck period, during which queries still arrive. The
+              # image has no shell.
               sleep:
                 seconds: 8
           resources:
@@ -146,13 +150,13 @@ spec:
             - name: account
               mountPath: /var/run/secrets/kubernetes.io/serviceaccount
               readOnly: true
-            # The one place that may be written.
+            # The only writable path.
             - name: state
               mountPath: /var/lib/quorate
         - name: coredns
           image: registry.example.com/coredns:v1.15.0
           imagePullPolicy: IfNotPresent
-          # Follows on the image's entry point.
+          # Appended to the image's entrypoint.
           args:
             - -conf
             - /etc/coredns/Corefile
@@ -195,8 +199,9 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-              # The project's own image carries this capability on its file, and the kernel starts no such file
-              # where it may not be had (execve(2), EPERM). Without privilege escalation nothing gains it.
+              # The official CoreDNS binary has this file capability, and cannot be executed if it
+              # is dropped (execve(2), EPERM). Privilege escalation is disabled, so no process gains
+              # it.
               add: [NET_BIND_SERVICE]
           volumeMounts:
             - name: corefile
@@ -218,10 +223,12 @@ spec:
         - name: credentials
           secret:
             secretName: quorate-dns-on-credentials
-            # Not there before the first quorate apply, and without it this cluster's names are served.
+            # The Secret does not exist before the first quorate apply. Without it, only this
+            # cluster's records are served.
             optional: true
             defaultMode: 288 # 0440
-        # What automounting would give to both containers, for the one that needs it.
+        # Equivalent to the automounted ServiceAccount token, but mounted only in the container
+        # that needs it.
         - name: account
           projected:
             defaultMode: 288 # 0440
@@ -240,7 +247,7 @@ spec:
                       fieldRef:
                         apiVersion: v1
                         fieldPath: metadata.namespace
-        # Lives as long as the pod, over restarts of its containers.
+        # Survives container restarts, but not deletion of the pod.
         - name: state
           emptyDir:
             sizeLimit: 64Mi

@@ -1,0 +1,4 @@
+# How this StatefulSet differs in cluster use1.
+- op: replace
+  path: /spec/template/spec/containers/0/args/0
+  value: --region=use1
