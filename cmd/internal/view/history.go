@@ -122,7 +122,7 @@ func (h History) Text(w io.Writer, style Style) {
 	rows := [][]string{{"RUN", "STARTED (UTC)", "DURATION", "STATUS", "CHANGES"}}
 	for _, r := range h.Runs {
 		rows = append(rows, []string{
-			told(r.ID), tableTime(r.Started), r.took(), r.state(style, "%d/%d"), r.what(),
+			told(r.ID), tableTime(r.Started), r.took(), r.state(style, "(%d/%d steps)"), r.what(),
 		})
 	}
 	style.headedTable(w, "  ", rows)

@@ -23,7 +23,7 @@ func sampleMatrix() matrix.Document {
 				},
 			},
 			{
-				From: "authority inside usw1", Kind: "authority", Problem: "cannot be asked: no replica of it is ready",
+				From: "authority inside usw1", Kind: "authority", Problem: "cannot be queried: no pod is ready",
 				Cells: map[string]matrix.Cell{
 					"usw1": all(0, 4), "use1": all(0, 4), "regions": all(0, 2), "SRV": all(0, 2),
 				},
@@ -129,7 +129,7 @@ func TestMatrixJSON(t *testing.T) {
           "asked": 4
         }
       },
-      "problem": "cannot be asked: no replica of it is ready"
+      "problem": "cannot be queried: no pod is ready"
     }
   ],
   "holes": [

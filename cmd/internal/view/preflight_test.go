@@ -15,13 +15,15 @@ func TestPreflightFitsTheTerminal(t *testing.T) {
 	t.Parallel()
 	long := "no TCP connection to euw1 at 10.3.0.5:26257: dial tcp 10.3.0.5:26257: i/o timeout after three attempts"
 	found := []preflight.Finding{
-		{Cluster: "use1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not let volumes grow", Hint: "use another"},
-		{Cluster: "usw1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not let volumes grow", Hint: "use another"},
+		{Cluster: "use1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not allow expansion",
+			Hint: "use another class"},
+		{Cluster: "usw1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not allow expansion",
+			Hint: "use another class"},
 		{
 			Cluster: "usw1", Check: "network", Level: preflight.Failed, Message: long,
 			Hint: "let pods of usw1 reach pods of euw1 at that port: routes, firewalls, network policies",
 		},
-		{Check: "clocks", Level: preflight.OK, Message: "they agree"},
+		{Check: "clocks", Level: preflight.OK, Message: "in sync"},
 	}
 	var out bytes.Buffer
 	Preflight(&out, Style{Width: 80}, found)

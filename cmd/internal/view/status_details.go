@@ -121,7 +121,7 @@ func (p statusPage) deploymentDetails() []string {
 	if p.State != condition.Certificates {
 		out = append(out, p.Certificates.line(p.Time))
 	}
-	return append(out, roster{p.Status}.keptLine())
+	return append(out, roster{p.Status}.keptLine(), p.dnsCheck())
 }
 
 // line says how long the upgrade can still be rolled back.

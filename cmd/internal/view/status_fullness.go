@@ -31,7 +31,8 @@ func diskText(f fullness.Figure) string {
 	if f.Claim != "" {
 		name, whose = "PVC "+f.ID.Cluster+"/"+regions.InLine(f.Claim), "the kubelet"
 	}
-	return fmt.Sprintf("%s is the fullest, at %d%% (%s of %s, reported by %s)", name, f.Percent, amount(f.Used), amount(f.Of), whose)
+	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; highest of all volumes)", name, f.Percent, amount(f.Used),
+		amount(f.Of), whose)
 }
 
 func quotaText(f fullness.Figure) string {

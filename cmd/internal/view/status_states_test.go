@@ -147,12 +147,14 @@ func (s *scene) evacuated(pods int) {
 
 func (s *scene) status() *Status {
 	out := NewStatus(s.topology, s.observed, s.now)
-	out.WayOut, out.Wrong, out.Authority = s.wayOut, s.wrong, "DNS is checked at 127.0.0.1:53"
+	out.WayOut, out.Wrong, out.Authority = s.wayOut, s.wrong, "DNS records are checked against 127.0.0.1:53"
 	out.Unwell, out.Wanted, out.Removes = s.unwell, s.wanted, true
 	out.Fullness, out.Corruption = s.fullness, s.corrupt
 	out.CompareVolumes(s.desired)
 	if !s.unasked {
 		out.AskNames(func(string) ([]string, error) { return []string{"10.0.0.1"}, nil })
+	} else {
+		out.Authority = "DNS records were not checked: no DNS server is configured"
 	}
 	return out
 }

@@ -48,7 +48,6 @@ func (p statusPage) overview() [][]string {
 		{"Deployment:", p.Deployment},
 		{"Database ID:", p.database()},
 		{"DNS zone:", p.Zone},
-		{"DNS check:", p.dnsCheck()},
 		{"Survival goal:", survivalGoal(p.Promise, p.WhileUpdating)},
 		{"Fault tolerance:", p.faultTolerance()},
 	}
