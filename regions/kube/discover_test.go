@@ -149,7 +149,7 @@ func TestDiscoverSaysWhatItMayNotSee(t *testing.T) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	s.answers = nil // not even who it is
-	if _, err := discovered(t, s); err == nil || Brief(err) != "it refused these credentials" {
+	if _, err := discovered(t, s); err == nil || Brief(err) != "access denied" {
 		t.Errorf("%v", err)
 	}
 }

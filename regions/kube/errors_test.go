@@ -195,7 +195,7 @@ func TestTheCallersDeadlineIsNotTheClusters(t *testing.T) {
 	silent := serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	c := openAt(t, silent, Options{RequestTimeout: time.Minute})
 	for name, ask := range map[string]func(context.Context) error{
-		"read the version": func(ctx context.Context) error { return second(c.version(ctx)) },
+		"get the server version": func(ctx context.Context) error { return second(c.version(ctx)) },
 		"exec true": func(ctx context.Context) error {
 			return second(c.Exec(ctx, ExecRequest{Namespace: "n", Pod: "p", Argv: []string{"true"}}))
 		},

@@ -111,7 +111,7 @@ func toPool(pool string) map[string]string { return map[string]string{"pool": po
 func TestReturns(t *testing.T) {
 	t.Parallel()
 	dedicated := corev1.Taint{Key: "dedicated", Value: "x", Effect: corev1.TaintEffectNoSchedule}
-	const elsewhere = "; where its disk cannot be reached: b1, b2"
+	const elsewhere = "; volume node affinity conflict: b1, b2"
 	for name, test := range map[string]struct {
 		edit          func(*site)
 		same, updated string
@@ -127,7 +127,7 @@ func TestReturns(t *testing.T) {
 		"its disk is in its node": {func(s *site) {
 			cordon(s, "a1")
 			s.volume.Spec.NodeAffinity.Required = onLabel(corev1.LabelHostname, "a1")
-		}, "cordoned: a1; where its disk cannot be reached: a2, b1, b2", "cordoned: a1; where its disk cannot be reached: a2, b1, b2", 1},
+		}, "cordoned: a1; volume node affinity conflict: a2, b1, b2", "cordoned: a1; volume node affinity conflict: a2, b1, b2", 1},
 		"a mere preference": {func(s *site) {
 			s.nodes["a1"].Spec.Taints = []corev1.Taint{{Key: "x", Effect: corev1.TaintEffectPreferNoSchedule}}
 		}, "a1", "a1", 0},
@@ -148,7 +148,7 @@ func TestReturns(t *testing.T) {
 			s.nodes["a1"].Spec.Taints = []corev1.Taint{dedicated}
 			cordon(s, "a2")
 			s.set.Spec.Template.Spec.Tolerations = []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpExists}}
-		}, "cordoned: a2" + elsewhere + "; with a taint that it does not tolerate (dedicated=x:NoSchedule): a1", "a1", 1},
+		}, "cordoned: a2; untolerated taint (dedicated=x:NoSchedule): a1" + elsewhere, "a1", 1},
 		"the newest template goes to other nodes": {func(s *site) {
 			s.nodes["a2"].Labels["pool"] = "new"
 			s.set.Spec.Template.Spec.NodeSelector = toPool("new")
@@ -156,7 +156,7 @@ func TestReturns(t *testing.T) {
 		"the newest template leads nowhere": {func(s *site) {
 			s.nodes["b2"].Labels["pool"] = "new"
 			s.set.Spec.Template.Spec.NodeSelector = toPool("new")
-		}, "a1", "where its disk cannot be reached: b1, b2; without the labels that the pod asks for: a1, a2", 1},
+		}, "a1", "not matching the pod's node selector or affinity: a1, a2" + elsewhere, 1},
 		"what is about to be applied goes to other nodes": {func(s *site) {
 			cordon(s, "a1")
 			s.nodes["a2"].Labels["pool"] = "new"
@@ -175,11 +175,11 @@ func TestReturns(t *testing.T) {
 					TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}},
 				}},
 			}}
-		}, "a2", "cordoned: a1" + elsewhere + "; with another pod that it keeps apart from: a2", 1},
+		}, "a2", "cordoned: a1; pod anti-affinity conflict: a2" + elsewhere, 1},
 		"volumes may not be read": {
 			func(s *site) { cordon(s, "a1", "a2"); s.forbidden = true },
-			"cordoned: a1, a2; outside its zone, where its disk is taken to be: b1, b2",
-			"cordoned: a1, a2; outside its zone, where its disk is taken to be: b1, b2", 1,
+			"cordoned: a1, a2; outside the assumed availability zone of the pod's volume: b1, b2",
+			"cordoned: a1, a2; outside the assumed availability zone of the pod's volume: b1, b2", 1,
 		},
 	} {
 		s := newSite()

@@ -53,7 +53,7 @@ func TestTryPods(t *testing.T) {
 		{name: "no namespace yet, in a cluster with a level of its own", says: refuses(violates), noNamespace: true, refused: violates},
 		{
 			name: "no namespace yet, and another's level", says: refuses(violates), noNamespace: true, level: "baseline",
-			unknown: "level of its own",
+			unknown: "its own Pod Security level",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -45,7 +45,7 @@ func TestLinkedDirectories(t *testing.T) {
 	}
 	assert.NilError(t, loaded(t, dir, "home/deploy/t.yaml"))
 	assert.NilError(t, loaded(t, dir, "w/deploy/own.yaml", "o"))
-	assert.ErrorContains(t, WritesOut(filepath.Join(dir, "w/far/rendered")), "by the link")
+	assert.ErrorContains(t, WritesOut(filepath.Join(dir, "w/far/rendered")), "through symlink")
 	assert.NilError(t, WritesOut(filepath.Join(dir, "home/rendered")))
 }
 

@@ -40,7 +40,7 @@ func TestEvacuatedRegionsAreRestoredFirst(t *testing.T) {
 		}
 		assert.Assert(t, err != nil, name)
 		advised, _ := errors.AsType[failure.Advised](err)
-		first, _, _ := strings.Cut(advised.Next, "the same command")
+		first, _, _ := strings.Cut(advised.Next, "re-run the command")
 		assert.Equal(t, strings.Contains(first, "`quorate region restore us-east1`"), test.restores, "%s: %s", name, advised.Next)
 		_, unreachable := errors.AsType[failure.UnreachableClusters](err)
 		assert.Assert(t, unreachable, name)

@@ -50,9 +50,9 @@ func TestPatiently(t *testing.T) {
 			sets := []dns.ChangeSet{{Name: "a."}, {Name: "b."}}
 			sync.Apply(t.Context(), target, []sync.ZonePlan{{Zone: "bank.example.com.", Reconciliation: dns.Reconciliation{Sets: sets}}})
 		}
-		const want = `waiting for name server ns1:53 to answer for zone 10.in-addr.arpa.
-waiting for name server ns1:53 to answer for zone bank.example.com.
-waiting for name server ns1:53 to change 2 names in zone bank.example.com.
+		const want = `waiting for DNS server ns1:53 to respond for DNS zone 10.in-addr.arpa.
+waiting for DNS server ns1:53 to respond for DNS zone bank.example.com.
+waiting for DNS server ns1:53 to update 2 record sets in DNS zone bank.example.com.
 `
 		said := slices.Collect(strings.Lines(out.String()))
 		slices.Sort(said) // zones are asked for at once
