@@ -68,7 +68,7 @@ func TestNeeds(t *testing.T) {
 		with, less []string
 	}{
 		"apply": {Apply, site(), []string{
-			"get namespaces kube-system in the whole cluster", "list configmaps in the whole cluster",
+			"get namespaces kube-system cluster-wide", "list configmaps cluster-wide",
 			"patch statefulsets.apps bank in namespace bank", "create networkpolicies.networking.k8s.io bank in namespace bank",
 			"delete poddisruptionbudgets.policy bank in namespace bank", "patch namespaces bank in namespace bank",
 			"update leases.coordination.k8s.io quorate-bank in namespace bank", "create pods/exec in namespace bank",
@@ -76,7 +76,7 @@ func TestNeeds(t *testing.T) {
 			"watch endpointslices.discovery.k8s.io in namespace bank",
 		}, []string{
 			"delete statefulsets.apps bank in namespace bank", "create namespaces bank in namespace bank",
-			"delete namespaces bank in namespace bank", "list storageclasses.storage.k8s.io in the whole cluster",
+			"delete namespaces bank in namespace bank", "list storageclasses.storage.k8s.io cluster-wide",
 			"get pods/portforward in namespace bank",
 		}},
 		"a namespace to be made": {Apply, created, []string{"create namespaces bank in namespace bank"}, nil},
@@ -95,7 +95,7 @@ func TestNeeds(t *testing.T) {
 		},
 		"preflight": {
 			Preflight, site(), []string{
-				"list storageclasses.storage.k8s.io in the whole cluster", "list resourcequotas in namespace bank",
+				"list storageclasses.storage.k8s.io cluster-wide", "list resourcequotas in namespace bank",
 			}, []string{"get statefulsets.apps bank in namespace bank"},
 		},
 		"a plan of a name server inside": {

@@ -15,7 +15,7 @@ func (j *judge) capacity() {
 	}
 	for _, p := range j.site.Pools {
 		fit, scaler := Fits(j.site.Ground.Nodes, p), j.site.Ground.Scaler
-		short := fmt.Sprintf("%s: the nodes have capacity for only %d of %d replicas requesting %s CPU and %s memory%s%s", p.Name, fit,
+		short := fmt.Sprintf("%s: the nodes have capacity for %d of %d replicas requesting %s CPU and %s memory%s%s", p.Name, fit,
 			p.Replicas, shown("cpu", p.CPU), shown("memory", p.Memory), apart(p), keptAway(j.site.Ground.Nodes, p))
 		switch {
 		case p.Replicas == 0:

@@ -190,7 +190,7 @@ func (j *judge) names(check string, p *Probe) {
 		failed = true
 		if n.Kind == AskAuthority {
 			server, name, _ := strings.Cut(n.Target, "/")
-			j.say(Failed, check, fmt.Sprintf("a pod cannot query DNS server %s for DNS zone %s: %s", server, name, n.Error),
+			j.say(Failed, check, fmt.Sprintf("a pod cannot query DNS server %s for %s: %s", server, name, n.Error),
 				"check that the DNS server is running, and that pods can reach its port over UDP and TCP")
 			continue
 		}
