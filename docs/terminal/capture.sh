@@ -105,7 +105,8 @@ piped status-pipe.txt quorate status
 
 # The upgrade that was interrupted ends, and a region is lost; both with a report.
 quorate apply --auto-approve --report "$work/run.html"
-quorate drill run region-loss --lose us-east1 --lasts 20s --watch 5s --recover 30s --write --auto-approve --report "$work/drill.html"
+quorate drill run region-loss --lose us-east1 --duration 20s --observe 5s --max-recovery-time 30s --write --auto-approve \
+  --report "$work/drill.html"
 for page in run drill; do
   chromium --headless --disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update --disable-sync \
     $( ((EUID)) || echo --no-sandbox) --user-data-dir="$work/profile" --hide-scrollbars --window-size=1000,1100 \

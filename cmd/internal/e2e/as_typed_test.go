@@ -157,7 +157,8 @@ func (r *reader) types(command string) int {
 }
 
 // asked matches the shell's prompt, with the exit code of the last command, or a question of quorate, with the name that it wants.
-var asked = regexp.MustCompile(`<exit ([0-9]+)>$|Only 'yes' [a-z ]+: $|To go on(?: without ([-a-z0-9]+))?, type its name: $`)
+var asked = regexp.MustCompile(`<exit ([0-9]+)>$|Only 'yes' is accepted: $|type the deployment name: $|` +
+	`(?:without region|removal in cluster) ([-a-z0-9]+), type its name: $`)
 
 // code waits for the next prompt, and answers what is asked before it.
 func (r *reader) code() int {
@@ -173,7 +174,7 @@ func (r *reader) code() int {
 			return code
 		case said[2] != "":
 			r.shell.Type(r.t, said[2]+"\n")
-		case strings.Contains(said[0], "type its name"):
+		case strings.Contains(said[0], "type the deployment name"):
 			r.shell.Type(r.t, "bank\n")
 		default:
 			r.shell.Type(r.t, "yes\n")

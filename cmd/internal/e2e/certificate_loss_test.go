@@ -37,7 +37,7 @@ func TestLostCertificateAuthority(t *testing.T) {
 		b.expect(1, "certs", "check")
 
 		run := b.start("certs", "rotate", "--ca", "--auto-approve")
-		run.narrates(t, "trust the next certificate authority too")
+		run.narrates(t, "Add the new CA to the trust bundle in ")
 		assert.NilError(t, run.Signal(syscall.SIGKILL))
 		run.Wait()
 		b.expect(0, "certs", "rotate", "--ca", "--auto-approve")

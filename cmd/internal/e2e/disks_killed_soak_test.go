@@ -38,7 +38,7 @@ func TestDisksGrowThoughKilledAtEachWrite(t *testing.T) {
 			var flags, restarted []string
 			if test.detaches {
 				b.drivesAs("usw1", "resize", "detached")
-				flags = []string{"--restart-to-grow"}
+				flags = []string{"--restart-to-grow"} // the alias of --restart-to-expand
 				restarted = []string{"usw1/" + b.settings.Name + "-0", "usw1/" + b.settings.Name + "-1"}
 			}
 			if test.saved {

@@ -21,7 +21,7 @@ func TestDisksOfAnotherClass(t *testing.T) {
 	recorded, journaled := podwatch.Record(t, b.sandbox.clients, "moves"), len(b.journals())
 	b.write(func(s *settings) { s.Class, s.Storage = "fast-ssd", "4Gi" })
 	b.awaitRefusal("other-disks", clusterNames...)
-	b.expect(0, "apply", "--auto-approve", "--new-disks")
+	b.expect(0, "apply", "--auto-approve", "--new-volumes-only")
 	assert.DeepEqual(t, remade(recorded), []string(nil))
 	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"8Gi of 8Gi": 6})
 
@@ -51,7 +51,7 @@ func TestDisksGrowDetachedThoughKilled(t *testing.T) {
 	recorded, sets := podwatch.Record(t, b.sandbox.clients, "detaches"), b.setUIDs()
 	b.drivesAs("usw1", "resize", "detached")
 	b.write(func(s *settings) { s.Storage = "2Gi" })
-	command := []string{"apply", "--auto-approve", "--restart-to-grow"}
+	command := []string{"apply", "--auto-approve", "--restart-to-expand"}
 	b.killedAfter("DELETE statefulsets", http.StatusOK, command...)
 	b.killedAfter("DELETE pods", http.StatusOK, command...)
 	b.killedAfter("PATCH statefulsets", http.StatusCreated, command...)

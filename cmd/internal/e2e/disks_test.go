@@ -144,13 +144,13 @@ func (b *bank) restartsToGrow(recorded *podwatch.Recorder) {
 	b.drivesAs("usw1", "resize", "detached")
 	b.drivesAs("use1", "resize", "at-mount")
 	b.write(func(s *settings) { s.Storage = "4Gi" })
-	assert.Assert(b.t, strings.Contains(b.expect(exitFailed, "apply", "--auto-approve").stderr, "--restart-to-grow"))
+	assert.Assert(b.t, strings.Contains(b.expect(exitFailed, "apply", "--auto-approve").stderr, "--restart-to-expand"))
 	assert.DeepEqual(b.t, tally(b.claimSizes()), map[string]int{"3Gi of 4Gi": 1, "3Gi of 3Gi": 8})
 	b.awaitRefusal("volume-in-use", "usw1")
 	assert.DeepEqual(b.t, remade(recorded), []string(nil))
 
 	b.write(func(s *settings) { s.Timeout = "90s" }) // half of it is spent waiting for the kubelet of use1
-	b.expect(0, "apply", "--auto-approve", "--restart-to-grow")
+	b.expect(0, "apply", "--auto-approve", "--restart-to-expand")
 	b.write(func(s *settings) { s.Timeout = patient })
 	b.expectGrown("4Gi", sets)
 	restarted := []string{"use1/grows-0", "use1/grows-1", "use1/grows-2", "usw1/grows-0", "usw1/grows-1", "usw1/grows-2"}

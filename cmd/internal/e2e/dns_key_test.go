@@ -24,7 +24,7 @@ func TestSyncTakesANewKey(t *testing.T) {
 	place("key \"" + n.primary.Key.Name + "\" { algorithm hmac-sha256; secret \"b2Ygb2xkLCBhbmQgbm90IG9mIGFueSB1c2Ugbm93\"; };\n")
 	n.write(func(s *settings) { s.Publish = publishing(n.primary, file) })
 	run := n.follow("--no-lease")
-	run.WaitFor(t, "", "the server's zones are not all right")
+	run.WaitFor(t, "", "failed to sync zones on DNS server")
 	place(string(right))
-	run.WaitFor(t, "", "the server's zones are right again")
+	run.WaitFor(t, "", "zones on DNS server are in sync again")
 }

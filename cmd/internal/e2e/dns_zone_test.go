@@ -117,7 +117,7 @@ func (n *named) nsupdate(lines ...string) {
 func (n *named) follow(args ...string) running {
 	n.t.Helper()
 	run := n.start(append([]string{"dns", "sync"}, args...)...)
-	run.WaitFor(n.t, "", "writing "+n.zone())
+	run.WaitFor(n.t, "", "syncing "+n.zone())
 	return run
 }
 

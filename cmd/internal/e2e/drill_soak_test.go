@@ -31,7 +31,7 @@ func TestDrillWithoutEffect(t *testing.T) {
 		return out
 	}
 	before := running()
-	b.expect(1, "drill", "run", "partition", "--lose", "us-east1", "--lasts", "10s", "--watch", "0s", "--auto-approve")
+	b.expect(1, "drill", "run", "partition", "--lose", "us-east1", "--duration", "10s", "--observe", "0s", "--auto-approve")
 	assert.DeepEqual(t, running(), before)
 	b.apply() // it owes a look at the database
 	b.expectEmpty()
@@ -48,10 +48,10 @@ func TestDrillEndsEarly(t *testing.T) {
 		_, err := jobs.Get(t.Context(), regions.DrillName("reverted"), metav1.GetOptions{})
 		return !apierrors.IsNotFound(err)
 	}
-	args := []string{"drill", "run", "region-loss", "--lose", "us-east1", "--watch", "0s", "--write", "--auto-approve"}
+	args := []string{"drill", "run", "region-loss", "--lose", "us-east1", "--observe", "0s", "--write", "--auto-approve"}
 
 	run := b.start(args...)
-	run.narrates(t, "to have lasted")
+	run.narrates(t, "the failure duration of ")
 	assert.NilError(t, run.Signal(syscall.SIGKILL))
 	run.Wait()
 	b.expect(0, "drill", "revert", "--dry-run")
@@ -66,7 +66,7 @@ func TestDrillEndsEarly(t *testing.T) {
 	}
 	sql("UPSERT INTO defaultdb.public.quorate_drill VALUES (999999)")
 	run = b.start(args...)
-	run.narrates(t, "to have lasted")
+	run.narrates(t, "the failure duration of ")
 	assert.Assert(t, !strings.Contains(sql("SELECT n FROM defaultdb.public.quorate_drill"), "999999"))
 	assert.NilError(t, run.Signal(syscall.SIGINT))
 	assert.Equal(t, run.Wait(), 14, run.Output())

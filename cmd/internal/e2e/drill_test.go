@@ -41,8 +41,12 @@ func newDrills(b *bank) *drills {
 // runs a drill. Once something is lost, it does what the test says.
 func (d *drills) runs(code int, struck func(running), args ...string) {
 	d.t.Helper()
-	run := d.start(append([]string{"drill", "run", "--auto-approve", "--watch", "1s", "--write", "--ask", d.shop.URL}, args...)...)
-	run.narrates(d.t, "from now on")
+	run := d.start(append([]string{"drill", "run", "--auto-approve", "--observe", "1s", "--write", "--probe", d.shop.URL}, args...)...)
+	fault := "injecting failure: "
+	if args[0] == "failover-failback" {
+		fault = "starting evacuation: "
+	}
+	run.narrates(d.t, fault)
 	struck(run)
 	if got := run.Wait(); got != code {
 		d.t.Errorf("%s: exit %d, want %d\n%s", strings.Join(args, " "), got, code, run.Output())
@@ -77,13 +81,14 @@ func TestDrill(t *testing.T) {
 
 	seen := filepath.Join(t.TempDir(), "drill.json")
 	all := [][]string{
-		{"region-loss", "--lose", "us-east1", "--lasts", "22s", "--ask", "pod:cockroach version", "--report", seen}, // it has to be renewed
-		{"zone-loss", "--lose", "us-east1-a", "--lasts", "10s"},
+		// Long enough that it has to be renewed.
+		{"region-loss", "--lose", "us-east1", "--duration", "22s", "--probe", "pod:cockroach version", "--report", seen},
+		{"zone-loss", "--lose", "us-east1-a", "--lasts", "10s"}, // the alias of --duration
 		{"replica-loss", "--lose", "use1/drilled-0"},
-		{"partition", "--lose", "us-east1", "--lasts", "10s"},
-		{"dns-loss", "--lose", "us-east1", "--lasts", "10s"},
-		{"api-loss", "--lose", "us-east1", "--lasts", "10s"},
-		{"failover-failback", "--lose", "us-east1", "--lasts", "10s"},
+		{"partition", "--lose", "us-east1", "--duration", "10s"},
+		{"dns-loss", "--lose", "us-east1", "--duration", "10s"},
+		{"api-loss", "--lose", "us-east1", "--duration", "10s"},
+		{"failover-failback", "--lose", "us-east1", "--duration", "10s"},
 	}
 	if !variants.All {
 		all = all[:1] // the tests with real containers have most of the others
@@ -96,7 +101,8 @@ func TestDrill(t *testing.T) {
 		d := newDrills(who)
 		d.runs(0, func(running) {}, args...)
 		d.ended(drill.Passed)
-		d.runs(13, func(running) { d.closed.Store(time.Now().Add(5 * time.Second).UnixNano()) }, append(args, "--recover", "2s")...)
+		d.runs(13, func(running) { d.closed.Store(time.Now().Add(5 * time.Second).UnixNano()) },
+			append(args, "--max-recovery-time", "2s")...)
 		d.ended(drill.Failed)
 		d.runs(14, func(r running) { assert.NilError(t, r.Signal(syscall.SIGINT)) }, args...)
 		d.ended(drill.Aborted)

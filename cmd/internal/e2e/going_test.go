@@ -36,7 +36,7 @@ func TestDeletedClaims(t *testing.T) {
 		assert.Assert(t, e.Up, "use1/%s went down", e.Pod)
 	}
 	volumes := b.volumes("use1")
-	b.expect(12, "apply", "--auto-approve", "--lose-disk", "use1/claims-1") // its volume would go
+	b.expect(12, "apply", "--auto-approve", "--discard-volume", "use1/claims-1") // its volume would go
 	b.types("kubectl ")
 	for range 2 {
 		b.types("quorate ")

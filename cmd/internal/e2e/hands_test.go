@@ -157,7 +157,7 @@ func (b *bank) releases() {
 	}
 	b.expectEmpty()
 	b.waitsUntilAvailable(set)
-	b.expect(0, "release", "--take-back", "use1", "--auto-approve")
+	b.expect(0, "release", "--undo", "use1", "--auto-approve")
 	if set := b.statefulSet("use1"); *set.Spec.Replicas != 3 || partition(set) != 3 || b.hold("use1") != "held" {
 		b.t.Errorf("after a taking back: %d replicas, partition %d", *set.Spec.Replicas, partition(set))
 	}

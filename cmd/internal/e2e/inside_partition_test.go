@@ -24,7 +24,7 @@ func TestNameServerInPartition(t *testing.T) {
 	in.answers("apart-1.use1", "NOERROR [10.245.0.7]")
 	w.cut()
 	began := time.Now()
-	in.process.WaitFor(t, "cluster cannot be watched", "cluster=use1")
+	in.process.WaitFor(t, "cannot watch cluster", "cluster=use1")
 	if took := time.Since(began); took > 15*time.Second {
 		t.Errorf("the partition was noticed after %v", took)
 	} else {

@@ -25,7 +25,7 @@ func TestKilledDrills(t *testing.T) {
 			t.Parallel()
 			b := newBank(t, h, fmt.Sprintf("killed%d", i))
 			b.apply()
-			run := b.start("drill", "run", "region-loss", "--lose", "us-east1", "--watch", "0s", "--auto-approve")
+			run := b.start("drill", "run", "region-loss", "--lose", "us-east1", "--observe", "0s", "--auto-approve")
 			time.Sleep(moment)
 			assert.NilError(t, run.Signal(syscall.SIGKILL))
 			run.Wait()

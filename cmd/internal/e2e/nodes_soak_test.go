@@ -32,7 +32,7 @@ func TestUpgradeOfACordonedZone(t *testing.T) {
 	recorded := podwatch.Record(t, h.clients, "cordoned")
 	before := b.pod("cordoned-1")
 	b.write(func(s *settings) { s.Image = "v25.4.1" })
-	const awaited = "a node that could take use1/cordoned-1 back (cordoned: "
+	const awaited = "a node on which use1/cordoned-1 can be rescheduled (cordoned: "
 	if plan := operator.plan(); !slices.ContainsFunc(plan.Notes, func(note string) bool { return strings.Contains(note, awaited) }) {
 		t.Errorf("the plan does not say that it waits for a node: %q", plan.Notes)
 	}

@@ -38,7 +38,7 @@ func TestRebuiltClusters(t *testing.T) {
 	b.expect(17, "resume")
 	b.expect(12, "region", "restore", "us-east1", "--auto-approve")
 	run := b.start("region", "restore", "us-east1", "--rebuilt", "use1", "--auto-approve")
-	run.narrates(t, "bring back use1/remade-0")
+	run.narrates(t, "Recover use1/remade-0")
 	assert.NilError(t, run.Signal(syscall.SIGKILL))
 	run.Wait()
 	b.expect(0, "region", "restore", "us-east1", "--auto-approve")

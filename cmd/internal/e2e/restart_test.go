@@ -29,7 +29,7 @@ func TestRestart(t *testing.T) {
 	recorded := podwatch.Record(t, b.sandbox.clients, "again")
 
 	run := b.start("restart", "--auto-approve")
-	run.narrates(t, "restart use1/again-1")
+	run.narrates(t, "Restart use1/again-1")
 	assert.NilError(t, run.Signal(syscall.SIGKILL))
 	run.Wait()
 	refused := b.expect(12, "restart", "usw1", "--dry-run")

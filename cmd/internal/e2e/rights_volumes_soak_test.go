@@ -26,7 +26,7 @@ func TestRightsOnVolumes(t *testing.T) {
 
 	operator.write(func(s *settings) { s.Replicas["use1"] = 2 })
 	assert.Equal(t, operator.planned(12).Refusals[0].Code, "volumes-denied")
-	operator.expect(0, "apply", "--auto-approve", "--leave-claims")
+	operator.expect(0, "apply", "--auto-approve", "--keep-pvc-names")
 	left := operator.formerDisks()
 	assert.Assert(t, len(left) == 1 && left[0].State == "left", "%+v", left)
 	r := operator.expect(12, "volumes", "delete", "use1/"+left[0].Claim, "--auto-approve")

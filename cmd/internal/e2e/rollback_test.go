@@ -50,8 +50,8 @@ func TestRollback(t *testing.T) {
 	assert.DeepEqual(t, heardOf(t, heard), []session.Happening{session.HappeningFailed, session.HappeningDone})
 	assert.DeepEqual(t, b.refusals(), []string{"taken-back"})
 	b.expect(12, "apply", "--auto-approve")
-	b.expect(0, "release", "--auto-approve", "use1") // runs nothing of the file
-	b.expect(0, "release", "--auto-approve", "use1", "--take-back")
+	b.expect(0, "release", "--auto-approve", "use1")                // runs nothing of the file
+	b.expect(0, "release", "--auto-approve", "use1", "--take-back") // the alias of --undo
 	assert.DeepEqual(t, b.refusals(), []string{"taken-back"})
 	b.settings.Image = "v25.4.0" // as before
 	b.expectSettled()
@@ -66,7 +66,7 @@ func TestRollback(t *testing.T) {
 	b.expect(0, "rollback", "--auto-approve") // the same command once more goes no further back
 	b.expectSettled()
 	b.expect(10, "rollback", "--auto-approve", "--to", "nothing")
-	b.expect(0, "apply", "--auto-approve", "--again")
+	b.expect(0, "apply", "--auto-approve", "--reapply")
 	b.settings.Image = "v25.4.1"
 	b.expectSettled()
 	b.expectEmpty()

@@ -40,7 +40,7 @@ func TestRemovalSafeguards(t *testing.T) {
 	b.expectRefusal("write-denied", "destroy", "--delete-data", "safeguards")
 	assert.DeepEqual(t, b.memberships("euw1", "safeguards-1"), []string{"active"})
 
-	run := b.startOnTerminal("euw1\nyes\n", "apply", "--leave-claims")
+	run := b.startOnTerminal("euw1\nyes\n", "apply", "--keep-pvc-names")
 	assert.Equal(t, run.Wait(), 0, run.Output())
 	assert.DeepEqual(t, b.memberships("euw1", "safeguards-1"), []string{"decommissioned"})
 	b.expectEmpty()

@@ -24,7 +24,7 @@ func TestClusterStopped(t *testing.T) {
 			t.Errorf("%v names not both the silent cluster and the others:\n%s%s", command, r.stdout, r.stderr)
 		}
 	}
-	for _, c := range [][2]string{{"pause", "Paused"}, {"resume", "Runs may go on"}} {
+	for _, c := range [][2]string{{"pause", "Paused"}, {"resume", "Resumed: "}} {
 		if r := b.expect(17, c[0]); !strings.Contains(r.stdout, c[1]) {
 			t.Errorf("%s does not say that the others have heard it:\n%s%s", c[0], r.stdout, r.stderr)
 		}
@@ -38,7 +38,7 @@ func TestClusterStopped(t *testing.T) {
 	run := b.start("apply", "--auto-approve")
 	run.narrates(t, "usw1/silent-1")
 	h.must(t, "stop", "euw1", "--name", h.name)
-	run.narrates(t, "euw1 to answer")
+	run.narrates(t, "cluster euw1 to become reachable")
 	before := countWrites(b.journals())
 	h.must(t, "start", "euw1", "--name", h.name)
 	if code := run.Wait(); code != 0 {

@@ -221,7 +221,7 @@ func (s spreader) spreads() {
 		return slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.ID == id })
 	}
 	assert.Equal(s.t, at("reload") >= 0, s.form.certified && !s.form.copies)
-	assert.Equal(s.t, strings.Contains(strings.Join(plan.Notes, "\n"), "cannot be changed later"), !s.form.certified)
+	assert.Equal(s.t, strings.Contains(strings.Join(plan.Notes, "\n"), "TLS cannot be enabled later"), !s.form.certified)
 	recorded, journaled := podwatch.Record(s.t, s.sandbox.clients, s.namespace), len(s.journals())
 
 	spreadsWithin := func(within string) {
@@ -230,7 +230,7 @@ func (s spreader) spreads() {
 	spreadsWithin("1h")
 	s.t.Cleanup(func() { spreadsWithin("1s") })
 	run := s.start("apply", "--auto-approve", allowScaleDown)
-	run.narrates(s.t, "the database to spread ")
+	run.narrates(s.t, "the database to rebalance ")
 	assert.NilError(s.t, run.Signal(syscall.SIGKILL))
 	run.Wait()
 	status := s.status(0)

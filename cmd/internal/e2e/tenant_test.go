@@ -168,7 +168,7 @@ func TestOneNamespaceDecidesNothingElsewhere(t *testing.T) {
 	b.expectSettled()
 	lie(math.MaxInt/4, "ghost", "phantom")
 	end := liar.squats()
-	b.expect(0, "apply", "--auto-approve", "--again")
+	b.expect(0, "apply", "--auto-approve", "--reapply")
 	end()
 	b.settings.Image = "v25.4.1"
 	for _, c := range b.status(0).Clusters {

@@ -29,7 +29,7 @@ func TestLostRegion(t *testing.T) {
 	c.begins("upgrade")
 	d.write(func(s *settings) { s.Version = "v3.7.3" })
 	run := subprocess.Start(t, d.command("apply", "--auto-approve"))
-	run.WaitFor(t, "; journal ", "update eu1/parted-0")
+	run.WaitFor(t, "; journal ", "Update eu1/parted-0")
 	if err := run.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ func TestRoomAsStatusSays(t *testing.T) {
 	d.fillsWithLiveData()
 
 	// The first page has the deletion, and the one after it the revision to compact to.
-	for _, typed := range [][]string{{" del "}, {" compact ", " defrag ", " disarm"}} {
+	for _, typed := range [][]string{{"-- del "}, {"-- compact ", "-- defrag ", " disarm"}} {
 		var page string
 		eventually(t, "the status has the way out", func() string { // on a busy machine the database may answer too late
 			if page = d.expect(0, "status").Stdout; strings.Contains(page, typed[0]) {

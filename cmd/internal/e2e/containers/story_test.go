@@ -59,7 +59,7 @@ func (d *deployment) drills(c *client, name, lost string, more ...string) {
 	d.t.Helper()
 	c.begins(name)
 	d.expect(0, append([]string{
-		"drill", "run", name, "--lose", lost, "--watch", "2s", "--recover", "5m", "--lasts", "10s", "--auto-approve",
+		"drill", "run", name, "--lose", lost, "--observe", "2s", "--max-recovery-time", "5m", "--duration", "10s", "--auto-approve",
 	}, more...)...)
 }
 
@@ -133,7 +133,7 @@ func (d *deployment) upgrades(c *client) {
 	d.saysWhenARegionMayBeLost()
 	c.begins("upgrade")
 	run := subprocess.Start(d.t, d.command("apply", "--auto-approve"))
-	run.WaitFor(d.t, "; journal ", "stay ready for 6s")
+	run.WaitFor(d.t, "; journal ", "Soak for 6s")
 	d.holdsWithoutARegion(c, run)
 	c.begins("the upgrade goes on")
 	if code := run.Wait(); code != 0 {
@@ -157,7 +157,7 @@ func (d *deployment) holdsWithoutARegion(c *client, run *subprocess.Process) {
 	d.t.Helper()
 	c.begins("a region is stopped")
 	d.fleet.must(d.t, "stop", "ap1")
-	run.WaitFor(d.t, "stay ready for 6s", "ap1")
+	run.WaitFor(d.t, "Soak for 6s", "ap1")
 	c.writes(100)
 	if run.Ended() {
 		d.t.Fatalf("the run did not hold:\n%s", run.Output())
