@@ -300,9 +300,9 @@ bench: needs-names needs-runc build sandbox-binaries container-binaries ## bench
 bench microbench: export GOGC := 100
 
 .PHONY: bench-build
-bench-build: ## time `make demo`, `make test` and .ci/run with cold and warm caches, and update docs/benchmarks.md: WHAT='demo test ci', FETCH=1 (takes hours)
+bench-build: ## time `make demo`, `make test` and .ci/run with cold and warm caches, and update docs/build-times.md: WHAT='demo test ci', FETCH=1 (takes hours)
 	go build -o $(BIN)/bench ./cmd/internal/bench
-	$(BIN)/bench -waits '$(WHAT)' -version $(VERSION) $(if $(filter 1,$(FETCH)),-modules) -record docs/benchmarks.md
+	$(BIN)/bench -waits '$(WHAT)' -version $(VERSION) $(if $(filter 1,$(FETCH)),-modules) -record docs/build-times.md
 
 .PHONY: microbench
 microbench: ## run the Go benchmarks and save the results to bin/microbench.txt for benchstat: BENCH=. COUNT=10

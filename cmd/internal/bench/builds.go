@@ -57,11 +57,11 @@ func buildsOf(ctx context.Context, b *bench, n int) (row, error) {
 	}
 	each := median(all) / time.Duration(n)
 	return row{
-		what:    fmt.Sprintf("render and build %d clusters, an overlay", n),
+		what:    fmt.Sprintf("render and build %d clusters, per overlay", n),
 		ours:    milliseconds(each),
-		against: fmt.Sprintf("kustomize in process %s, `kubectl kustomize` %s", milliseconds(alone), milliseconds(kubectl)),
+		against: fmt.Sprintf("kustomize in-process %s, `kubectl kustomize` %s", milliseconds(alone), milliseconds(kubectl)),
 		ratio:   ratio(each, alone) + ", " + ratio(each, kubectl),
-		aim:     "identical bytes, as far below kustomize as sharing takes it",
+		aim:     "identical output, faster than kustomize",
 	}, nil
 }
 
@@ -114,7 +114,7 @@ func sameByKustomize(m made) (time.Duration, error) {
 			return 0, err
 		}
 		if !bytes.Equal(one.YAML, want) {
-			return 0, fmt.Errorf("%s differs from what kustomize makes of it", one.Dir)
+			return 0, fmt.Errorf("overlay %s differs from the output of kustomize", one.Dir)
 		}
 	}
 	return took / time.Duration(len(m.built)), nil
@@ -156,7 +156,7 @@ func (b *bench) sameByKubectl(ctx context.Context, m made, name string) (time.Du
 		next++
 		f, err := b.exec(ctx, b.kubectl, "kustomize", filepath.Join(root, one.Dir))
 		if err == nil && f.stdout != string(one.YAML) {
-			err = fmt.Errorf("%s differs from what kubectl kustomize prints", one.Dir)
+			err = fmt.Errorf("overlay %s differs from the output of kubectl kustomize", one.Dir)
 		}
 		return f.wall, err
 	})

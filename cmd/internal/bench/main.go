@@ -31,14 +31,14 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.quorate, "quorate", "bin/quorate", "the quorate `binary`")
-	flag.StringVar(&o.sandbox, "sandbox", "bin/sandbox", "the sandbox `binary`")
-	flag.StringVar(&o.record, "record", "", "write the table into this `file`, in place of the one that is there")
-	flag.StringVar(&o.version, "version", "dev", "what to call this version in the `file`")
-	flag.StringVar(&o.only, "only", "", "measure one `row` alone: start-up, build, apply, plan, rollout, load, update or names")
-	flag.StringVar(&o.waits, "waits", "", "measure how long the project's own commands take instead: `names` of demo, test and ci")
-	flag.BoolVar(&o.modules, "modules", false, "with -waits: fetch Go modules anew, and count that")
-	names := flag.Int("serve-names", 0, "serve so many names until standard input ends: what a run starts for the rows about names")
+	flag.StringVar(&o.quorate, "quorate", "bin/quorate", "path to the quorate `binary`")
+	flag.StringVar(&o.sandbox, "sandbox", "bin/sandbox", "path to the sandbox `binary`")
+	flag.StringVar(&o.record, "record", "", "replace the results table in this Markdown `file`")
+	flag.StringVar(&o.version, "version", "dev", "`version` to record with the results")
+	flag.StringVar(&o.only, "only", "", "run only this `benchmark`: start-up, build, apply, plan, rollout, load, update or names")
+	flag.StringVar(&o.waits, "waits", "", "measure build times instead, for these space-separated `names`: demo, test, ci")
+	flag.BoolVar(&o.modules, "modules", false, "with -waits: include the download of Go modules")
+	names := flag.Int("serve-names", 0, "serve this many DNS names until standard input is closed (used internally by the DNS benchmarks)")
 	flag.Parse()
 	if *names > 0 {
 		if err := serveNames(context.Background(), *names, os.Stdin, os.Stdout); err != nil {
@@ -62,7 +62,7 @@ const limit = 15 * time.Minute
 
 func run(o options, out, narration io.Writer) (err error) {
 	if o.record != "" && o.only != "" {
-		return errors.New("-record writes the table of a whole run: leave -only out")
+		return errors.New("-record cannot be combined with -only, because it replaces the whole table")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -109,14 +109,14 @@ type measurement struct {
 
 func measurements() []measurement {
 	return []measurement{
-		{"start-up", "start-up of version", startUp},
-		{"build", "render and build of 3, 30, 300 and 1,000 clusters", builds},
-		{"apply", "re-apply of three clusters that are as they should be", reapply},
-		{"plan", "plan over 3, 30 and 100 clusters, 100 ms away", plans},
-		{"rollout", "a rollout over three clusters", rolloutTime},
-		{"load", "queries, beside other name servers", load},
-		{"update", "updates into BIND, beside nsupdate", updates},
-		{"names", "a name server with 100,000 names", manyNames},
+		{"start-up", "start-up of quorate version", startUp},
+		{"build", "render and build of 3, 30 and 200 clusters", builds},
+		{"apply", "no-op apply to 3 clusters", reapply},
+		{"plan", "plan for 3, 30 and 100 clusters at 100 ms RTT", plans},
+		{"rollout", "rollout across 3 clusters", rolloutTime},
+		{"load", "DNS queries per second, compared with other DNS servers", load},
+		{"update", "DNS updates to BIND, compared with nsupdate", updates},
+		{"names", "DNS server with 100,000 names", manyNames},
 	}
 }
 
@@ -127,7 +127,7 @@ func (o *options) absolute() (err error) {
 			return err
 		}
 		if _, err := os.Stat(*binary); err != nil {
-			return fmt.Errorf("%w: `make build` builds it", err)
+			return fmt.Errorf("%w; run `make build` first", err)
 		}
 	}
 	return nil

@@ -95,7 +95,7 @@ func (c *child) answers(ctx context.Context, replica int, address string) error 
 		select {
 		case <-replaced:
 		case <-ctx.Done():
-			return fmt.Errorf("waiting until %s is answered with %s: %w", replicaName(replica), address, context.Cause(ctx))
+			return fmt.Errorf("waiting for %s to resolve to %s: %w", replicaName(replica), address, context.Cause(ctx))
 		}
 	}
 }

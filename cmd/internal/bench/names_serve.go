@@ -48,7 +48,7 @@ func (b *bench) nameServer(ctx context.Context, replicas int) (*nameServer, erro
 		return nil, err
 	}
 	if _, err := fmt.Sscan(a.line(), &a.address, &a.heap); err != nil {
-		return nil, errors.Join(fmt.Errorf("serving %d names: %w", replicas, err), a.end())
+		return nil, errors.Join(fmt.Errorf("serve %d DNS names: %w", replicas, err), a.end())
 	}
 	return a, nil
 }
@@ -129,7 +129,7 @@ func loadRow(asked []target) row {
 		others = append(others, fmt.Sprintf("%s %s", t.name, thousands(t.rate())))
 	}
 	return row{
-		what: fmt.Sprintf("queries a second, %d names, under dnsperf", servedNames), ours: thousands(asked[0].rate()),
+		what: fmt.Sprintf("DNS queries per second, %d names (dnsperf)", servedNames), ours: thousands(asked[0].rate()),
 		against: strings.Join(others, ", "), ratio: fmt.Sprintf("%.1f × CoreDNS", asked[0].rate()/asked[1].rate()), aim: "≥ 2 × CoreDNS",
 	}
 }
@@ -156,7 +156,8 @@ func (b *bench) launch(ctx context.Context, kind servers.Kind, cfg servers.Confi
 	}
 	server, err := servers.Launch(ctx, dir, kind, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("%w (`.ci/packages names` installs name servers, `make container-binaries` builds CoreDNS)", err)
+		return nil, fmt.Errorf("%w (install the DNS servers with `.ci/packages names`, and build CoreDNS with `make "+
+			"container-binaries`)", err)
 	}
 	return server, nil
 }
@@ -201,7 +202,8 @@ func performed(report string) (float64, error) {
 	rate := regexp.MustCompile(`Queries per second: +([0-9.]+)`).FindStringSubmatch(report)
 	const found, missing = "95", "4" // percent: of 1,050 queries, 50 are for nobody
 	if codes == nil || rate == nil || codes[1] != found || codes[2] != missing {
-		return 0, fmt.Errorf("dnsperf reports other answers than NOERROR to %s %% and NXDOMAIN to %s %%:\n%s", found, missing, report)
+		return 0, fmt.Errorf("dnsperf reported unexpected response codes; expected %s %% NOERROR and %s %% NXDOMAIN:\n"+
+			"%s", found, missing, report)
 	}
 	return strconv.ParseFloat(rate[1], 64)
 }
@@ -218,7 +220,7 @@ func manyNames(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	return []row{{
-		what: "serve with 100,000 names: memory in use, and from an EndpointSlice's change to the answer",
+		what: "DNS server with 100,000 names: heap, update latency",
 		ours: megabytes(a.heap) + ", " + milliseconds(median(all)),
 	}}, nil
 }

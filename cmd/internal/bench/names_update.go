@@ -46,8 +46,8 @@ func updates(ctx context.Context, b *bench) ([]row, error) {
 	}
 	rate := func(d time.Duration) float64 { return 2 * updatedNames / d.Seconds() } // made and replaced
 	return []row{{
-		what: "names a second into BIND, proved afterwards", ours: fmt.Sprintf("%.0f", rate(we)),
-		against: fmt.Sprintf("nsupdate, %d names a message: %.0f", batch, rate(they)), ratio: fmt.Sprintf("%.2f", rate(we)/rate(they)),
+		what: "DNS names updated per second in BIND, with verification", ours: fmt.Sprintf("%.0f", rate(we)),
+		against: fmt.Sprintf("nsupdate, %d names per message: %.0f", batch, rate(they)), ratio: fmt.Sprintf("%.2f", rate(we)/rate(they)),
 		aim: "≥ 0.9",
 	}}, nil
 }
@@ -74,7 +74,7 @@ func changes(replicas int) ([][]dns.ChangeSet, error) {
 			return nil, err
 		}
 		if len(r.Sets) != replicas {
-			return nil, fmt.Errorf("%d change sets were planned for %d names", len(r.Sets), replicas)
+			return nil, fmt.Errorf("planned %d change sets for %d DNS names; expected one per name", len(r.Sets), replicas)
 		}
 		zone = dns.Snapshot{}
 		for _, set := range r.Sets {

@@ -47,13 +47,13 @@ func plansOver(ctx context.Context, b *bench, n int) ([]row, error) {
 	}
 	trips := float64(far-near) / float64(roundTrip)
 	rows := []row{{
-		what: fmt.Sprintf("plan over %d clusters, 100 ms away", n),
-		ours: fmt.Sprintf("%s, %.1f round trips more than near", seconds(far), trips), against: "near: " + seconds(near),
+		what: fmt.Sprintf("plan for %d clusters at 100 ms RTT", n),
+		ours: fmt.Sprintf("%s, %.1f round trips", seconds(far), trips), against: "without latency: " + seconds(near),
 		aim: "≤ 8 round trips",
 	}}
 	const whole = 100
 	if n == whole {
-		rows = append(rows, row{what: "peak memory of that plan over 100 clusters", ours: megabytes(memory), aim: "≤ 200 MB"})
+		rows = append(rows, row{what: "peak memory of the plan for 100 clusters", ours: megabytes(memory), aim: "≤ 200 MB"})
 	}
 	return rows, nil
 }

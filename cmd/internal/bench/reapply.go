@@ -49,7 +49,7 @@ func reapply(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	return []row{{
-		what: "unchanged apply of three clusters", ours: milliseconds(we),
-		against: "`kubectl apply --server-side -k`, three times: " + milliseconds(they), ratio: ratio(we, they), aim: "≤ 150 ms",
+		what: "no-op apply to 3 clusters", ours: milliseconds(we),
+		against: "3 × `kubectl apply --server-side -k`: " + milliseconds(they), ratio: ratio(we, they), aim: "≤ 150 ms",
 	}}, nil
 }

@@ -29,7 +29,7 @@ func rewrite(file, begins, ends string, change func(string) string) error {
 	before, rest, begun := strings.Cut(string(page), begins+"\n")
 	part, after, ended := strings.Cut(rest, ends+"\n")
 	if !begun || !ended {
-		return fmt.Errorf("%s: the lines %q and %q are not there, one after the other", file, begins, ends)
+		return fmt.Errorf("%s: cannot find the marker line %q followed by %q", file, begins, ends)
 	}
 	text := before + begins + "\n\n" + strings.TrimSpace(change(part)) + "\n\n" + ends + "\n" + after
 	return os.WriteFile(file, []byte(text), 0o644) //nolint:gosec // a page of the documentation

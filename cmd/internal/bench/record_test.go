@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// page copies the page in docs, which must be one that runs can be recorded in.
-func page(t *testing.T) (file string, text func() string) {
+// page copies a page in docs, which must be one that runs can be recorded in.
+func page(t *testing.T, name string) (file string, text func() string) {
 	t.Helper()
-	data, err := os.ReadFile("../../../docs/benchmarks.md")
+	data, err := os.ReadFile(filepath.Join("../../../docs", name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	file = filepath.Join(t.TempDir(), "benchmarks.md")
+	file = filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(file, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func page(t *testing.T) (file string, text func() string) {
 }
 
 func TestTheNewestRunTakesThePlaceOfTheOneBefore(t *testing.T) {
-	file, text := page(t)
+	file, text := page(t, "benchmarks.md")
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for _, version := range []string{"v1", "v2"} {
 		if err := record(file, table{machine: "2 cores", rows: []row{{what: "a row", ours: "1 ms"}}}, version, now); err != nil {
@@ -42,7 +42,7 @@ func TestTheNewestRunTakesThePlaceOfTheOneBefore(t *testing.T) {
 		}
 	}
 	for part, n := range map[string]int{
-		"| a row |": 1, "Version v1": 0, "Version v2, 2026-01-02. Machine: 2 cores.": 1, tableEnds: 1, waitsEnd: 1,
+		"| a row     |": 1, "Version v1": 0, "Version v2, 2026-01-02. Machine: 2 cores.": 1, tableEnds: 1, "\n## Methods\n": 1,
 	} {
 		if got := strings.Count(text(), part); got != n {
 			t.Errorf("%q is there %d times, want %d:\n%s", part, got, n, text())
@@ -57,15 +57,15 @@ func TestTheNewestRunTakesThePlaceOfTheOneBefore(t *testing.T) {
 }
 
 func TestAWaitTakesThePlaceOfTheSameWait(t *testing.T) {
-	file, text := page(t)
+	file, text := page(t, "build-times.md")
 	for _, line := range [][]string{
-		{"`make x`", "from nothing", "9 s"}, {"`make x`", "again", "2 s"}, {"`make x`", "from nothing", "8 s"},
+		{"`make x`", "cold cache", "9 s"}, {"`make x`", "warm cache", "2 s"}, {"`make x`", "cold cache", "8 s"},
 	} {
 		if err := recordWait(file, line); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if want := "| `make x` | from nothing | 8 s |\n| `make x` | again | 2 s |\n\n" + waitsEnd; !strings.Contains(text(), want) {
+	if want := "| `make x` | cold cache | 8 s |\n| `make x` | warm cache | 2 s |\n\n" + waitsEnd; !strings.Contains(text(), want) {
 		t.Errorf("want\n%s\nin\n%s", want, text())
 	}
 }
@@ -86,9 +86,9 @@ func TestStepsLastFromHeadingToHeading(t *testing.T) {
 func TestTable(t *testing.T) {
 	got := table{machine: "m", rows: []row{{what: "a", ours: "1 µs", aim: "≤ 1"}}}.text()
 	want := "Machine: m.\n\n" +
-		"| what | quorate | beside it | ratio | aim |\n" +
-		"|------|---------|-----------|-------|-----|\n" +
-		"| a    | 1 µs    |           |       | ≤ 1 |\n"
+		"| Benchmark | quorate | Baseline | Ratio | Target |\n" +
+		"|-----------|---------|----------|-------|--------|\n" +
+		"| a         | 1 µs    |          |       | ≤ 1    |\n"
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -150,7 +150,7 @@ func TestAnInterruptEndsAllThatAWaitStarted(t *testing.T) {
 // A command that ran to its end and failed has a time; one that could not run has none.
 func TestAFailedWaitIsMeasured(t *testing.T) {
 	for command, lines := range map[string]int{"echo == step; exit 2": 1, "": 0} {
-		w := wait{what: "x", when: "again", command: []string{"sh", "-c", command}}
+		w := wait{what: "x", when: "warm cache", command: []string{"sh", "-c", command}}
 		if command == "" {
 			w.command = []string{filepath.Join(t.TempDir(), "missing")}
 		}

@@ -55,8 +55,8 @@ func rolloutTime(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	return []row{{
-		what: "rollout of nine replicas, soak and gate interval 3 s", ours: seconds(wall),
-		against: "its critical path: " + seconds(path), ratio: fmt.Sprintf("%.3f", wall.Seconds()/path.Seconds()), aim: "≤ 1.05",
+		what: "rollout of 9 replicas, 3 s soak and health check interval", ours: seconds(wall),
+		against: "critical path: " + seconds(path), ratio: fmt.Sprintf("%.3f", wall.Seconds()/path.Seconds()), aim: "≤ 1.05",
 	}}, nil
 }
 
@@ -80,7 +80,7 @@ func (b *bench) turn(ctx context.Context, image, pace string) ([]rollout.Event, 
 	}
 	runs, err := filepath.Glob(filepath.Join(b.dir, "state", "quorate", "turn", "*.jsonl"))
 	if err != nil || len(runs) == 0 {
-		return nil, nil, fmt.Errorf("no journal of the run: %w", err)
+		return nil, nil, fmt.Errorf("cannot find the journal of the run: %w", err)
 	}
 	last, err := os.Open(slices.Max(runs))
 	if err != nil {
@@ -123,13 +123,13 @@ func criticalPath(
 			begun := wrote[e.Step].Time
 			up, known := ready(replica, begun)
 			if begun.IsZero() || !known || up.After(e.Time) {
-				return 0, 0, fmt.Errorf("%s: its pod was not seen to become ready in its step", replica)
+				return 0, 0, fmt.Errorf("pod %s was not observed to become ready during its update step", replica)
 			}
 			path += up.Sub(begun)
 		}
 	}
 	if wall == 0 || path == 0 {
-		return 0, 0, fmt.Errorf("the run said nothing to compute with (%d events)", len(events))
+		return 0, 0, fmt.Errorf("cannot compute the critical path from the %d events of the run", len(events))
 	}
 	return wall, path, nil
 }

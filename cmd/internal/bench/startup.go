@@ -18,6 +18,6 @@ func startUp(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	return []row{{
-		what: "start-up of `version`, the least of 20", ours: milliseconds(all[0]) + ", " + megabytes(memory), aim: "≤ 40 ms",
+		what: "start-up of `quorate version`, best of 20", ours: milliseconds(all[0]) + ", " + megabytes(memory), aim: "≤ 40 ms",
 	}}, nil
 }

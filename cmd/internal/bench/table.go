@@ -24,7 +24,7 @@ type table struct {
 
 // text is the table in Markdown, its columns aligned.
 func (t table) text() string {
-	cells := [][]string{{"what", "quorate", "beside it", "ratio", "aim"}}
+	cells := [][]string{{"Benchmark", "quorate", "Baseline", "Ratio", "Target"}}
 	for _, r := range t.rows {
 		cells = append(cells, []string{r.what, r.ours, r.against, r.ratio, r.aim})
 	}
@@ -77,18 +77,24 @@ func ratio(ours, theirs time.Duration) string {
 	return fmt.Sprintf("%.3f", ours.Seconds()/theirs.Seconds())
 }
 
-// machine names the machine by cores and memory alone, and what else it had to do.
+// machine describes the machine by its cores and memory.
 func machine() string {
 	text := fmt.Sprintf("%d cores", runtime.NumCPU())
 	if kib := field("/proc/meminfo", "MemTotal:"); kib > 0 {
 		const gibi = 1 << 20
 		text += fmt.Sprintf(", %.0f GB", kib/gibi)
 	}
-	if data, err := os.ReadFile("/proc/loadavg"); err == nil {
-		load, _, _ := strings.Cut(string(data), " ")
-		text += ", load average before the run " + load
-	}
 	return text
+}
+
+// loadAverage is the suffix that build times add to the machine's description. It is empty if the load cannot be read.
+func loadAverage() string {
+	data, err := os.ReadFile("/proc/loadavg")
+	if err != nil {
+		return ""
+	}
+	load, _, _ := strings.Cut(string(data), " ")
+	return ", load average before the run " + load
 }
 
 // field reads a number behind a label in a file of /proc; 0 where there is none.

@@ -33,17 +33,17 @@ func waits(name string) []wait {
 	switch name {
 	case "demo":
 		return []wait{
-			{what: "`make demo`", when: "from nothing", command: demo, after: down},
-			{what: "`make demo`", when: "again", command: demo, after: down},
+			{what: "`make demo`", when: "cold cache", command: demo, after: down},
+			{what: "`make demo`", when: "warm cache", command: demo, after: down},
 			{what: "`make test`", when: "after `make demo`", command: test},
 		}
 	case "test":
-		return []wait{{what: "`make test`", when: "from nothing", command: test}, {what: "`make test`", when: "again", command: test}}
+		return []wait{{what: "`make test`", when: "cold cache", command: test}, {what: "`make test`", when: "warm cache", command: test}}
 	case "ci":
 		return []wait{
-			{what: "`.ci/run`", when: "from nothing", command: ci},
-			{what: "`.ci/run`", when: "after a change of `planner`", command: ci, changed: "planner"},
-			{what: "`.ci/run`", when: "again", command: ci},
+			{what: "`.ci/run`", when: "cold cache", command: ci},
+			{what: "`.ci/run`", when: "after a change to `planner`", command: ci, changed: "planner"},
+			{what: "`.ci/run`", when: "warm cache", command: ci},
 		}
 	}
 	return nil
@@ -55,7 +55,7 @@ func measureWaits(o options, _, narration io.Writer) error {
 	defer stop()
 	for name := range strings.FieldsSeq(o.waits) {
 		if waits(name) == nil {
-			return fmt.Errorf("%q is none of demo, test and ci", name)
+			return fmt.Errorf("unknown -waits name %q; use demo, test or ci", name)
 		}
 	}
 	for name := range strings.FieldsSeq(o.waits) {
@@ -89,7 +89,7 @@ func (o options) wait(ctx context.Context, name string, narration io.Writer) (er
 		if err := w.change(clone); err != nil {
 			return err
 		}
-		before := machine()
+		before := machine() + loadAverage()
 		line, err := w.measure(ctx, clone, env, narration)
 		env = append(env, "TIMES=") // only the first is looked at more closely
 		if err != nil {
@@ -146,7 +146,7 @@ func (w wait) measure(ctx context.Context, dir string, env []string, narration i
 	}
 	worked, ended := cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), whole(took)
 	if err != nil {
-		ended += ", and failed"
+		ended += " (failed)"
 	}
 	return []string{w.what, w.when, ended, whole(worked), steps}, err
 }
@@ -197,7 +197,7 @@ const (
 )
 
 var waitsHead = [...]string{ //nolint:gochecknoglobals // constant
-	"| command | when | took | processor time | step by step | version and machine |", "|---|---|---|---|---|---|",
+	"| Command | Scenario | Duration | CPU time | Steps | Version and machine |", "|---|---|---|---|---|---|",
 }
 
 // recordWait puts a line in place of the one for the same wait, or at the end.
