@@ -12,7 +12,7 @@ import (
 )
 
 func main() {
-	command := flag.String("command", "", "the command that was typed, drawn as the first line")
+	command := flag.String("command", "", "command to show in the first line of the image")
 	flag.Parse()
 	if err := draw(os.Stdout, os.Stdin, *command); err != nil {
 		log.Fatal(err)
@@ -22,7 +22,7 @@ func main() {
 func draw(out io.Writer, in io.Reader, command string) error {
 	text, err := io.ReadAll(in)
 	if err != nil {
-		return fmt.Errorf("read the terminal's text: %w", err)
+		return fmt.Errorf("read the terminal capture: %w", err)
 	}
 	_, err = io.WriteString(out, picture(command, string(text)))
 	return err

@@ -32,9 +32,9 @@ type testCost struct {
 	Why             string `yaml:",omitempty"` // it is worth that
 }
 
-const costsHead = `# What tests cost, in seconds: from begin to end, and processor time of all processes. Compilers found nothing done before, and took the part
-# "compiling". ` + "`make test-times RECORD=1`" +
-	` writes this; people write share, the most processor time that the tests of a stage may take together, and why a test is worth it.
+const costsHead = `# Test costs in seconds, measured with empty caches and written by "make test-times RECORD=1".
+# took: wall-clock time. processor: CPU time of all processes. compiling: the part of that CPU time used by compilers.
+# Edit these by hand. share: the CPU time budget for all tests of a stage. why: the reason a test is worth its cost.
 `
 
 func readCosts(file string) (c costs, err error) {

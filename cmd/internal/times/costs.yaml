@@ -1,5 +1,6 @@
-# What tests cost, in seconds: from begin to end, and processor time of all processes. Compilers found nothing done before, and took the part
-# "compiling". `make test-times RECORD=1` writes this; people write share, the most processor time that the tests of a stage may take together, and why a test is worth it.
+# Test costs in seconds, measured with empty caches and written by "make test-times RECORD=1".
+# took: wall-clock time. processor: CPU time of all processes. compiling: the part of that CPU time used by compilers.
+# Edit these by hand. share: the CPU time budget for all tests of a stage. why: the reason a test is worth its cost.
 stages:
   - {stage: test-unit, share: 350, took: 457, processor: 847, compiling: 507}
   - {stage: generate-check, share: 0, took: 8, processor: 10, compiling: 6}
@@ -9,48 +10,48 @@ stages:
   - {stage: test-browser, share: 60, took: 61, processor: 56, compiling: 2}
   - {stage: test-containers, share: 2050, took: 683, processor: 1342, compiling: 179}
 tests:
-  - {test: cmd/internal/e2e/containers.TestStory, stage: test-containers, took: 565, processor: 1100, why: "the one life of a real etcd: certificates, an upgrade, a lost region, a lost leader, a cut network, a drill, and members that come and go, under a client that writes"}
-  - {test: cmd/internal/e2e/containers.TestSpread, stage: test-containers, took: 300, processor: 300, why: "a real etcd of others goes from one cluster to three regions under a client that writes, which is why most people come"}
-  - {test: cmd/sandbox.TestContainers, stage: test-containers, took: 102, processor: 202, why: "whoever runs the demo with containers as root gets the machine back as it was"}
-  - {test: cmd/internal/e2e/containers.TestNamesFollowPods, stage: test-containers, took: 186, processor: 185, why: "names follow pods inside real clusters, which is what quorate began with"}
-  - {test: cmd/internal/e2e/containers.TestQuotaFullOfLiveData, stage: test-containers, took: 243, processor: 150, why: "a real etcd that is full of live data writes again by what the status says"}
-  - {test: cmd/internal/e2e/containers.TestWhoMayConnect, stage: test-containers, took: 85, processor: 85, why: "a real agent closes the ports to all but those whom the topology names, by both families of addresses"}
-  - {test: cmd/internal/e2e.TestGuidesAsTyped, stage: test-integration, took: 250, processor: 75, why: "what the guides say works as it is typed"}
-  - {test: cmd/internal/cli.TestScripts, stage: test-unit, took: 90, processor: 75, why: "each command, flag and exit code"}
-  - {test: cmd/sandbox.TestSandbox, stage: test-integration, took: 64, processor: 66, why: "all other tests rely on the sandbox, also after a crash"}
-  - {test: planner/fleet.TestCrashAtEveryWrite, stage: test-unit, took: 60, processor: 56, why: "a run that was killed at any write is ended by the same command"}
-  - {test: cmd/internal/e2e.TestDestroy, stage: test-integration, took: 139, processor: 46, why: "nothing is left of a deployment, and with its data kept the same database comes back"}
-  - {test: cmd/internal/e2e.TestDisksGrow, stage: test-integration, took: 134, processor: 44, why: "nine volumes grow by the rules of real API servers, whatever their drivers do and wherever the run is killed"}
-  - {test: cmd/internal/e2e.TestExactlyThePrintedRights, stage: test-integration, took: 130, processor: 43, why: "each right that quorate asks for is needed, and no other"}
-  - {test: cmd/internal/e2e.TestRollback, stage: test-integration, took: 127, processor: 42, why: "a failed upgrade is taken back"}
-  - {test: cmd/internal/e2e.TestScripts, stage: test-integration, took: 121, processor: 41, why: "the commands that need clusters, as people type them"}
-  - {test: cmd/internal/e2e.TestCertManager, stage: test-integration, took: 113, processor: 37, why: "the real cert-manager issues and renews"}
-  - {test: cmd/internal/report.TestInABrowser, stage: test-browser, took: 37, processor: 35, why: "reports can be read on a phone, on a desk and by a screen reader"}
-  - {test: cmd/internal/e2e.TestDrill, stage: test-integration, took: 105, processor: 34, why: "drills break what they say, and mend it"}
-  - {test: cmd/internal/e2e.TestPipeline, stage: test-integration, took: 98, processor: 31, why: "plans are reviewed in a proposal and run as they were reviewed"}
-  - {test: cmd/internal/e2e.TestRebuiltClusters, stage: test-integration, took: 90, processor: 30, why: "a cluster that was made anew comes back with its replicas"}
-  - {test: cmd/internal/e2e.TestRegionLeaves, stage: test-integration, took: 90, processor: 30, why: "a region comes and goes, and only its disks stay"}
-  - {test: cmd/internal/e2e.TestAdopt, stage: test-integration, took: 95, processor: 29, why: "installations of others are taken over without a restart"}
-  - {test: dns/rfc2136.TestMatrix, stage: test-names, took: 73, processor: 28, why: "each name server takes the same changes"}
-  - {test: cmd/internal/e2e.TestLostCertificateAuthority, stage: test-integration, took: 82, processor: 27, why: "a lost key of the authority locks nobody out"}
-  - {test: cmd/internal/e2e.TestGuideOnAServer, stage: test-integration, took: 82, processor: 26, why: "a real API server takes the files that the guide has for each cloud"}
+  - {test: cmd/internal/e2e/containers.TestStory, stage: test-containers, took: 565, processor: 1100, why: "covers the lifecycle of real etcd under write load: certificates, an upgrade, region loss, leader loss, a network partition, a drill and membership changes"}
+  - {test: cmd/internal/e2e/containers.TestSpread, stage: test-containers, took: 300, processor: 300, why: "migrates an adopted real etcd from one cluster to three regions under write load, which is the main use case"}
+  - {test: cmd/sandbox.TestContainers, stage: test-containers, took: 102, processor: 202, why: "the container demo runs as root, and must leave the machine unchanged"}
+  - {test: cmd/internal/e2e/containers.TestNamesFollowPods, stage: test-containers, took: 186, processor: 185, why: "DNS records track pod IPs in real clusters, which is a core feature"}
+  - {test: cmd/internal/e2e/containers.TestQuotaFullOfLiveData, stage: test-containers, took: 243, processor: 150, why: "a real etcd whose quota is full of live data accepts writes again after following the hint in status"}
+  - {test: cmd/internal/e2e/containers.TestWhoMayConnect, stage: test-containers, took: 85, processor: 85, why: "a real NetworkPolicy agent admits only the clients that the topology lists, over IPv4 and IPv6"}
+  - {test: cmd/internal/e2e.TestGuidesAsTyped, stage: test-integration, took: 250, processor: 75, why: "the commands in the guides work exactly as written"}
+  - {test: cmd/internal/cli.TestScripts, stage: test-unit, took: 90, processor: 75, why: "covers every command, flag and exit code"}
+  - {test: cmd/sandbox.TestSandbox, stage: test-integration, took: 64, processor: 66, why: "all other tests depend on the sandbox, including its crash recovery"}
+  - {test: planner/fleet.TestCrashAtEveryWrite, stage: test-unit, took: 60, processor: 56, why: "re-running the command completes a run that was killed at any write"}
+  - {test: cmd/internal/e2e.TestDestroy, stage: test-integration, took: 139, processor: 46, why: "destroy removes the whole deployment, and the same database can be reinstalled from retained data"}
+  - {test: cmd/internal/e2e.TestDisksGrow, stage: test-integration, took: 134, processor: 44, why: "expands nine volumes against real API servers, with different driver behaviours and killed runs"}
+  - {test: cmd/internal/e2e.TestExactlyThePrintedRights, stage: test-integration, took: 130, processor: 43, why: "the printed RBAC permissions are both necessary and sufficient"}
+  - {test: cmd/internal/e2e.TestRollback, stage: test-integration, took: 127, processor: 42, why: "a failed upgrade can be rolled back"}
+  - {test: cmd/internal/e2e.TestScripts, stage: test-integration, took: 121, processor: 41, why: "covers typical use of the commands that need clusters"}
+  - {test: cmd/internal/e2e.TestCertManager, stage: test-integration, took: 113, processor: 37, why: "real cert-manager issues and renews the certificates"}
+  - {test: cmd/internal/report.TestInABrowser, stage: test-browser, took: 37, processor: 35, why: "reports are readable on mobile, on desktop and with a screen reader"}
+  - {test: cmd/internal/e2e.TestDrill, stage: test-integration, took: 105, processor: 34, why: "drills inject the specified failure and then revert it"}
+  - {test: cmd/internal/e2e.TestPipeline, stage: test-integration, took: 98, processor: 31, why: "a plan that was reviewed in a pull request is applied unchanged"}
+  - {test: cmd/internal/e2e.TestRebuiltClusters, stage: test-integration, took: 90, processor: 30, why: "a rebuilt cluster rejoins with its replicas"}
+  - {test: cmd/internal/e2e.TestRegionLeaves, stage: test-integration, took: 90, processor: 30, why: "a region is added and removed, and only its volumes are retained"}
+  - {test: cmd/internal/e2e.TestAdopt, stage: test-integration, took: 95, processor: 29, why: "existing installations are adopted without a restart"}
+  - {test: dns/rfc2136.TestMatrix, stage: test-names, took: 73, processor: 28, why: "every supported DNS server accepts the same updates"}
+  - {test: cmd/internal/e2e.TestLostCertificateAuthority, stage: test-integration, took: 82, processor: 27, why: "losing the CA key does not lock out replicas or clients"}
+  - {test: cmd/internal/e2e.TestGuideOnAServer, stage: test-integration, took: 82, processor: 26, why: "a real API server accepts the guide's manifests for each cloud"}
   - {test: cmd/internal/e2e.TestOneNamespaceDecidesNothingElsewhere, stage: test-integration, took: 81, processor: 26}
-  - {test: cmd/internal/e2e.TestTerraform, stage: test-integration, took: 77, processor: 25, why: "the real Terraform runs quorate"}
-  - {test: cmd/internal/e2e.TestStory, stage: test-integration, took: 76, processor: 25, why: "the whole story of CockroachDB on real control planes"}
+  - {test: cmd/internal/e2e.TestTerraform, stage: test-integration, took: 77, processor: 25, why: "quorate works when run by real Terraform"}
+  - {test: cmd/internal/e2e.TestStory, stage: test-integration, took: 76, processor: 25, why: "covers the lifecycle of simulated CockroachDB on real control planes"}
   - {test: cmd/internal/e2e.TestOtherHands, stage: test-integration, took: 78, processor: 24}
   - {test: cmd/internal/e2e.TestGeneric, stage: test-integration, took: 77, processor: 24}
   - {test: cmd/internal/e2e.TestFaultsOfAPIServers, stage: test-integration, took: 75, processor: 24}
-  - {test: cmd/internal/e2e.TestDeletedClaims, stage: test-integration, took: 74, processor: 23, why: "no run ends a pod whose disk would go with it; most of its time is its turn in the sandbox"}
+  - {test: cmd/internal/e2e.TestDeletedClaims, stage: test-integration, took: 74, processor: 23, why: "no run deletes a pod whose PVC is being deleted; most of the time is spent waiting for the sandbox"}
   - {test: cmd/internal/e2e.TestNamesInBIND, stage: test-integration, took: 69, processor: 23}
   - {test: cmd/internal/e2e.TestKilled, stage: test-integration, took: 67, processor: 22}
-  - {test: cmd/internal/e2e.TestSpread, stage: test-integration, took: 67, processor: 22, why: "a secure CockroachDB goes from one cluster to three regions, although the run is killed"}
+  - {test: cmd/internal/e2e.TestSpread, stage: test-integration, took: 67, processor: 22, why: "migrates a secure CockroachDB from one cluster to three regions, even if the run is killed"}
   - {test: cmd/internal/e2e.TestClusterStopped, stage: test-integration, took: 63, processor: 21}
   - {test: cmd/internal/e2e.TestStandingNameServer, stage: test-integration, took: 67, processor: 20}
   - {test: cmd/internal/e2e.TestPreflight, stage: test-integration, took: 60, processor: 20}
-  - {test: cmd/internal/e2e.TestMembersGo, stage: test-integration, took: 60, processor: 19, why: "a node leaves although the run is killed, another is replaced, and their disks are kept"}
-  - {test: cmd/internal/e2e.TestRemovalSafeguards, stage: test-integration, took: 60, processor: 19, why: "a stale file removes nothing, and real quotas and admission policies are found before a removal starts"}
+  - {test: cmd/internal/e2e.TestMembersGo, stage: test-integration, took: 60, processor: 19, why: "decommissions one node despite a killed run, replaces another, and retains both volumes"}
+  - {test: cmd/internal/e2e.TestRemovalSafeguards, stage: test-integration, took: 60, processor: 19, why: "a stale topology file removes nothing, and real quotas and admission policies are detected before a removal starts"}
   - {test: cmd/internal/e2e.TestTwoApplies, stage: test-integration, took: 59, processor: 19}
-  - {test: cmd/internal/e2e.TestCredentials, stage: test-integration, took: 57, processor: 19, why: "an installation with name servers inside the clusters, whose tokens are nowhere else"}
+  - {test: cmd/internal/e2e.TestCredentials, stage: test-integration, took: 57, processor: 19, why: "installs in-cluster DNS servers and checks that their tokens do not leak"}
   - {test: cmd/internal/e2e.TestOverlaysAppliedByOthers, stage: test-integration, took: 59, processor: 18}
   - {test: cmd/internal/e2e.TestUpgradeIsFinalizedLater, stage: test-integration, took: 54, processor: 17}
   - {test: cmd/internal/e2e.TestExamplesForOthers, stage: test-integration, took: 51, processor: 16}
@@ -64,7 +65,7 @@ tests:
   - {test: cmd/internal/e2e.TestRestrictedNamespace, stage: test-integration, took: 35, processor: 12}
   - {test: planner/fleet.TestRandomHistories, stage: test-unit, took: 16, processor: 12}
   - {test: cmd/internal/e2e/containers.TestNetworkFromInside, stage: test-containers, took: 12, processor: 12}
-  - {test: cmd/internal/e2e.TestRestart, stage: test-integration, took: 29, processor: 10, why: "replicas restart once each, whoever dies meanwhile, and keep their template"}
+  - {test: cmd/internal/e2e.TestRestart, stage: test-integration, took: 29, processor: 10, why: "each replica restarts exactly once and keeps its template, despite crashes"}
   - {test: cmd/internal/e2e.TestNameServerBeginsInANewPod, stage: test-integration, took: 29, processor: 9}
   - {test: cmd/internal/e2e.TestStub, stage: test-integration, took: 28, processor: 9}
   - {test: planner/fleet.TestStaticInstall, stage: test-unit, took: 23, processor: 9}
@@ -77,7 +78,7 @@ tests:
   - {test: cmd/internal/e2e.TestApproval, stage: test-integration, took: 18, processor: 6}
   - {test: planner/fleet.TestLeadershipMovesFirst, stage: test-unit, took: 18, processor: 6}
   - {test: regions/kube.TestAFailureEndsByItself, stage: test-integration, took: 14, processor: 6}
-  - {test: regions/kube.TestKeptDisks, stage: test-integration, took: 12, processor: 6, why: "among the real controllers no disk is lost or comes back, wherever its keeping is killed"}
+  - {test: regions/kube.TestKeptDisks, stage: test-integration, took: 12, processor: 6, why: "with real controllers, no retained volume is lost or reused, wherever the run is killed"}
   - {test: planner/fleet.TestRehearsalsOfAnyTopology, stage: test-unit, took: 7, processor: 6}
   - {test: planner/fleet.TestCrashesWhileADiskIsLost, stage: test-unit, took: 6, processor: 6}
   - {test: planner/fleet.TestDrainDuringAnUpgrade, stage: test-unit, took: 18, processor: 5}

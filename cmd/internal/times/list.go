@@ -36,11 +36,11 @@ func list(dir, kept string, out io.Writer) error {
 		}
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0) //nolint:mnd // two spaces between columns
-	fmt.Fprintln(table, "stage\ttook\tprocessor\tof that compiling")
+	fmt.Fprintln(table, "STAGE\tDURATION\tCPU\tCOMPILE CPU")
 	for _, s := range c.Stages {
 		fmt.Fprintf(table, "%s\t%d s\t%d s\t%d s\n", s.Stage, s.Took, s.Processor, s.Compiling)
 	}
-	fmt.Fprintln(table, "\ntest\tstage\ttook\tprocessor")
+	fmt.Fprintln(table, "\nTEST\tSTAGE\tDURATION\tCPU")
 	for _, t := range c.Tests {
 		fmt.Fprintf(table, "%s\t%s\t%d s\t%d s\n", t.Test, t.Stage, t.Took, t.Processor)
 	}
@@ -122,7 +122,7 @@ func readSpans(in io.Reader) (spans []span, err error) {
 		var at float64
 		var what, stage string
 		if _, err := fmt.Sscanf(lines.Text(), "%f %s %s", &at, &what, &stage); err != nil {
-			return nil, fmt.Errorf("%q is no begin or end of a stage: %w", lines.Text(), err)
+			return nil, fmt.Errorf("invalid stage start or end line %q: %w", lines.Text(), err)
 		}
 		if what == "begin" {
 			spans = append(spans, span{stage, at, at})

@@ -22,7 +22,7 @@ type sample struct{ at, used float64 } // seconds: since 1970, and of all proces
 func used() (float64, error) {
 	data, err := os.ReadFile("/proc/stat")
 	if err != nil {
-		return 0, fmt.Errorf("read how long the processors worked, which only Linux tells: %w", err)
+		return 0, fmt.Errorf("read CPU usage (requires Linux): %w", err)
 	}
 	var user, nice, system, idle, wait, irq, soft int64
 	if _, err := fmt.Sscanf(string(data), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &wait, &irq, &soft); err != nil {
@@ -59,7 +59,7 @@ func readProcessor(in io.Reader) (processor, error) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		var s sample
 		if _, err := fmt.Sscanf(lines.Text(), "%f %f", &s.at, &s.used); err != nil {
-			return nil, fmt.Errorf("%q is no sample: %w", lines.Text(), err)
+			return nil, fmt.Errorf("invalid CPU sample %q: %w", lines.Text(), err)
 		}
 		p = append(p, s)
 	}

@@ -23,7 +23,7 @@ func readEvents(in io.Reader) (events []event, err error) {
 		case errors.Is(err, io.EOF):
 			return events, nil
 		case err != nil:
-			return nil, fmt.Errorf("read what gotestsum noted: %w", err)
+			return nil, fmt.Errorf("read gotestsum events: %w", err)
 		case e.Test != "" && e.Action != "output":
 			events = append(events, e)
 		}
