@@ -85,8 +85,8 @@ func TestAdoptWithoutRights(t *testing.T) {
 		"--kubeconfig", kubeconfig, "--state-dir", t.TempDir(),
 	})
 	assert.Equal(t, code, ExitUnsafe, "%s%s", &out, &said)
-	assert.Assert(t, strings.Contains(said.String(), "rights are missing"), "%s", &said)
-	assert.Assert(t, strings.Contains(said.String(), filepath.Join(dir, "topology.yaml")+" is written already"), "%s", &said)
+	assert.Assert(t, strings.Contains(said.String(), "missing permissions"), "%s", &said)
+	assert.Assert(t, strings.Contains(said.String(), filepath.Join(dir, "topology.yaml")+" has already been written"), "%s", &said)
 	assert.Equal(t, writes.Load(), int32(0), "something was written in the cluster")
 	_, err := os.Stat(filepath.Join(dir, "topology.yaml"))
 	assert.NilError(t, err)

@@ -21,7 +21,7 @@ func TestTakenOverNamesAreWanted(t *testing.T) {
 		t.Errorf("wanted names: %v", err)
 	}
 	err := checkTakenOver(targets, w, []string{"bank-0.use1.bank.example.com", "bank-O.use1.bank.example.com", "2.0.0.10.in-addr.arpa"})
-	if exitCode(err) != 10 || !strings.Contains(err.Error(), "--take-over bank-O.use1.bank.example.com, 2.0.0.10.in-addr.arpa:") {
+	if exitCode(err) != 10 || !strings.Contains(err.Error(), "--overwrite bank-O.use1.bank.example.com, 2.0.0.10.in-addr.arpa:") {
 		t.Errorf("strange names: %v", err)
 	}
 	w.Unread = []string{"euw1"}

@@ -46,9 +46,9 @@ func TestDryRunOfARevert(t *testing.T) {
 		assert.Equal(t, p.run(t.Context(), append(args, flags...)), 0, said)
 		return said.String()
 	}
-	assert.Equal(t, revert(empty, "--dry-run"), "shop: nothing of a drill is left in any cluster\n")
+	assert.Equal(t, revert(empty, "--dry-run"), "shop: no injected failures remain in any cluster\n")
 	assert.Equal(t, revert(drilledAPI{empty, writes}, "--dry-run"),
-		"Nothing was changed; in par1 it would delete Job/shop/quorate-drill-shop, ResourceQuota/shop/quorate-drill-shop\n")
+		"Dry run: would delete Job/shop/quorate-drill-shop, ResourceQuota/shop/quorate-drill-shop in cluster par1\n")
 	assert.Equal(t, writes.Load(), int32(0))
 	revert(drilledAPI{empty, writes})
 	assert.Equal(t, writes.Load(), int32(3))

@@ -84,19 +84,19 @@ func TestCompleteAsks(t *testing.T) {
 		"all": {
 			given: discover.Choices{Profile: "cockroachdb"}, typed: "bank\n\n\nimage:1\n",
 			want:  discover.Choices{Profile: "cockroachdb", Name: "bank", Zone: "bank.db.internal", Image: "image:1"},
-			asked: []string{"name of the deployment [db]: ", "[bank.db.internal]: ", "image of cockroachdb, with a tag or digest: "},
+			asked: []string{"Deployment name [db]: ", "[bank.db.internal]: ", "image for cockroachdb, with a tag or digest: "},
 		},
 		"what is missing": {
 			given: discover.Choices{Profile: "cockroachdb", Name: "bank", Zone: "z.internal"}, typed: "image:1\n",
 			want:  discover.Choices{Profile: "cockroachdb", Name: "bank", Zone: "z.internal", Image: "image:1"},
-			asked: []string{"image of"},
+			asked: []string{"image for"},
 		},
 		"nothing of generic": {
 			given: discover.Choices{Profile: "generic", Name: "db"},
 			want:  discover.Choices{Profile: "generic", Name: "db"},
 		},
 		"no answer": {
-			given: discover.Choices{Profile: "generic"}, want: discover.Choices{Profile: "generic"}, asked: []string{"name of"},
+			given: discover.Choices{Profile: "generic"}, want: discover.Choices{Profile: "generic"}, asked: []string{"Deployment name"},
 			exit: ExitAborted,
 		},
 	} {

@@ -81,4 +81,4 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // firstFailure matches the first question that a cluster did not answer: if there were several at once, it can be any of them.
-var firstFailure = regexp.MustCompile(`(cannot be reached: |\()[^(]*?connection refused`)
+var firstFailure = regexp.MustCompile(`(is unreachable: |\()[^(]*?connection refused`)

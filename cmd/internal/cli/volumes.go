@@ -30,10 +30,12 @@ func volumesCommand(a *app) *cobra.Command {
 			"When a replica is removed or replaced, its PV is rebound to a PVC with a different name, so that no pod can start with the " +
 			"old data. The storage is still billed until you run `quorate volumes delete`. The list shows each volume's previous " +
 			"replica, retention time and size, and includes retained PVs in removed clusters.\n\n" +
-			"A volume can also be in one of these states:\n\n    left     the PVC still has its original name (--keep-pvc-names)\n" +
-			"    unbound  the PV has no PVC, after an interrupted operation\n" +
-			"    in-use   the PV is still bound to its replica's PVC, after an\n             interrupted operation\n" +
-			"    unknown  the PV could not be read",
+			"The state is normally \"retained\". The other states are:\n\n" +
+			"    retained (not renamed)  the PVC has its original name (--keep-pvc-names)\n" +
+			"    deleting                the volume is being deleted\n" +
+			"    unbound                 the PV has no PVC, after an interrupted operation\n" +
+			"    in-use                  the PV is still bound to its replica's PVC, after\n" +
+			"                            an interrupted operation\n    unknown                 the PV could not be read",
 		Example: "  quorate volumes\n  quorate volumes --output json",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
