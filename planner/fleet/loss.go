@@ -117,8 +117,8 @@ func LossNamed(t *regions.Topology, name string) (Loss, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return Loss{}, fmt.Errorf("deployment %s has no region, zone, node or replica named %q: %s; specify a replica as use1/bank-0, "+
-			"and its node as node:use1/bank-0", t.Metadata.Name, name, regions.Suggest(name, known))
+		return Loss{}, fmt.Errorf("deployment %s has no region, zone, node or replica named %q (specify a replica as use1/bank-0, and its "+
+			"node as node:use1/bank-0): %s", t.Metadata.Name, name, regions.Suggest(name, known))
 	}
 	var all []string
 	for _, l := range found {

@@ -125,7 +125,7 @@ func TestOwnCertificates(t *testing.T) {
 			"without seeds":        {shown: old, file: issue(ca, local, clients, zone), lacks: "join-4.bank.example.com"},
 			"without the old name": {file: issue(ca, seeds, zone), lacks: "bank-0.peers.bank.svc.cluster.local"},
 			"without the clients'": {shown: old, file: issue(ca, local, seeds, zone), lacks: clients},
-			"of another authority": {shown: old, file: issue(other, local, clients, seeds, zone), lacks: "authorit"},
+			"of another authority": {shown: old, file: issue(other, local, clients, seeds, zone), lacks: "no chain to a trusted CA"},
 		} {
 			in.OwnSecrets.Certificates = map[regions.ReplicaID]planner.OwnCertificate{
 				{Cluster: "east", Pool: "bank"}: {Shown: c.shown, File: c.file, Trusted: string(ca.Certificate())},

@@ -140,7 +140,7 @@ func (g growStep) judge(v regions.Volume, mounted, lasts bool) error {
 	case stage == regions.ResizeInfeasible:
 		return advised{
 			fmt.Errorf("the CSI driver cannot expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, answer),
-			planner.InfeasibleSizeHint,
+			planner.InfeasibleSizeAdvice(),
 		}
 	case stage == regions.ResizeFailed && lasts:
 		return advised{
@@ -155,7 +155,7 @@ func (g growStep) judge(v regions.Volume, mounted, lasts bool) error {
 	case !mounted, g.step.Payload.Remounts:
 		return nil
 	case stage == regions.ResizeInUse, lasts:
-		return advised{errors.New(planner.NotWhileMounted(v)), planner.RestartToGrowHint}
+		return advised{errors.New(planner.NotWhileMounted(v)), planner.RestartToExpandAdvice()}
 	}
 	return notYet(fmt.Sprintf("the kubelet to expand the file system of PVC %s", v))
 }
