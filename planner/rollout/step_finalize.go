@@ -19,7 +19,7 @@ type versionStep struct{ stepBase }
 func (s versionStep) read(ctx context.Context, v view, hook kustomize.Hook) (version, missing string) {
 	stdout, err := s.database().ask(ctx, v, hook)
 	if err != nil {
-		return "", fmt.Sprintf("the database to report its cluster version (%v)", err)
+		return "", fmt.Sprintf("the database to report its data version (%v)", err)
 	}
 	version, err = hook.Extract(stdout)
 	if err != nil {
@@ -57,7 +57,7 @@ func (h keepVersionStep) satisfied(ctx context.Context) (bool, string) {
 	if kept == "" || h.recorded(v) != nil && !h.recordedEverywhere(v) {
 		return false, ""
 	}
-	return true, "the cluster version is already pinned at " + kept
+	return true, "the data version is already pinned at " + kept
 }
 
 func (h keepVersionStep) recordedEverywhere(v view) bool {

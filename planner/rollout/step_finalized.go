@@ -19,11 +19,11 @@ func (f finalizeStep) satisfied(ctx context.Context) (bool, string) {
 	want := f.step.Payload.Version
 	switch version, _ := f.read(ctx, v, f.Profile.Upgrade.Finalization.Version); {
 	case f.step.Payload.Asked:
-		return version == want, "the cluster version is already " + want
+		return version == want, "the data version is already " + want
 	case version != want && f.byHand(ctx, v):
 		f.leaves()
 	}
-	return true, "quorate has not pinned the cluster version"
+	return true, "quorate has not pinned the data version"
 }
 
 // leaves notes that finalizing the upgrade is left to people.
@@ -55,7 +55,7 @@ func (f finalizeStep) verify(ctx context.Context) error {
 		return f.database().recordUpgrade(ctx, nil)
 	}
 	if kept, _ := f.read(ctx, v, f.Profile.Upgrade.Finalization.Held); kept != "" {
-		return fmt.Errorf("the cluster version was pinned at %s outside quorate; remove that pin before the upgrade can be finalized", kept)
+		return fmt.Errorf("the data version was pinned at %s outside quorate; remove that pin before the upgrade can be finalized", kept)
 	}
 	w := finalizing{finalizeStep: f, hand: hand}
 	err := w.await(ctx, f.timeout(), time.Second)
@@ -114,7 +114,7 @@ func (w *finalizing) await(ctx context.Context, deadline, recheck time.Duration)
 			case missing != "":
 				return []string{missing}, nil
 			case behind:
-				return []string{fmt.Sprintf("the cluster version to reach %s (possible blockers: %s)", want, how.Blocked)}, nil
+				return []string{fmt.Sprintf("the data version to reach %s (possible blockers: %s)", want, how.Blocked)}, nil
 			}
 			return nil, nil
 		},
@@ -126,13 +126,13 @@ func (w *finalizing) await(ctx context.Context, deadline, recheck time.Duration)
 func (w *finalizing) byStatement(ctx context.Context, v view) error {
 	want := w.step.Payload.Version
 	if want == "" {
-		return errors.New("cannot derive the target cluster version from the image tag: finalize the upgrade manually in the database")
+		return errors.New("cannot derive the target data version from the image tag: finalize the upgrade manually in the database")
 	}
 	result, err := w.database().anywhere(ctx, v, w.Profile.Upgrade.Finalization.ByHand.Finalize, want)
 	w.late = err != nil
 	switch {
 	case err != nil:
-		return notYet(fmt.Sprintf("the database to confirm cluster version %s (%v)", want, err))
+		return notYet(fmt.Sprintf("the database to confirm data version %s (%v)", want, err))
 	case result.ExitCode != 0:
 		return fmt.Errorf("the database refused to finalize the upgrade: %s", firstLine(result.Stderr+result.Stdout))
 	}
