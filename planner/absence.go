@@ -66,7 +66,11 @@ func (p *Plan) absent() []absent {
 func (p *Plan) said(words func(absent) string) []string {
 	var out []string
 	for _, a := range p.absent() {
-		out = append(out, strings.ReplaceAll(words(a), "%s", strings.Join(a.names, ", ")))
+		text := words(a)
+		if len(a.names) > 1 {
+			text = strings.NewReplacer("the namespace in %s is", "the namespaces in %s are", "%s is", "%s are").Replace(text)
+		}
+		out = append(out, strings.ReplaceAll(text, "%s", strings.Join(a.names, ", ")))
 	}
 	return out
 }

@@ -78,7 +78,7 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindDNS}, // no plan has it yet
 	{Kind: KindVerifyDNS},
 	{Kind: KindReach, needs: []need{needsTargets}, Serves: true},
-	{Kind: KindInit, needs: []need{needsTarget}, Everywhere: true},
+	{Kind: KindInit, needs: []need{needsTarget}, Everywhere: true, Initialises: true},
 	{
 		Kind: KindPartition, only: func(p Payload) bool { return p.Ordinal != nil }, needs: []need{needsPool, needsPartition, needsTarget},
 		Replicas: Restarts, Renews: true, Backup: true, Undo: undoUpdate,

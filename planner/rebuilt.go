@@ -145,9 +145,10 @@ func refuseForgotten(pic *picture, d *draft) {
 	names := enumerate(silent)
 	d.refuse(Refusal{
 		Code: "no-majority", Cluster: silent[0],
-		Message: fmt.Sprintf("cannot determine the latest lock state: %s is empty and has lost it, and %s, which may have it, is "+
-			"unreachable", enumerate(emptied), names),
-		Hint: "wait until " + names + " is reachable; or, if no other run can be active there, exclude it from the lock quorum: " +
+		Message: fmt.Sprintf("cannot determine the latest lock state: it was lost when %s became empty, and it may still exist in %s, "+
+			"which cannot be reached", enumerate(emptied), names),
+		Hint: "wait until " + names + " can be reached; or, if no other run can be active there, exclude that region from the lock " +
+			"quorum: " +
 			withoutHint(pic, silent),
 	})
 }

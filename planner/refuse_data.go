@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -108,8 +109,13 @@ func noteHistory(pic *picture, d *draft, s *site) {
 // already run in another namespace, since a second one would be created beside it.
 func checkNotLooked(pic *picture, d *draft, s *site) {
 	state := s.state
+	descriptions := map[string]string{
+		regions.NotLookedCredentials: "the DNS server's credentials",
+		regions.NotLookedVolumes:     "PVs, so each volume is assumed to be in the availability zone of its pod",
+		regions.NotLookedElsewhere:   "state ConfigMaps in other namespaces",
+	}
 	for _, what := range state.NotLooked {
-		d.note(fmt.Sprintf("%s: quorate could not read %s", s.name, what))
+		d.note(fmt.Sprintf("%s: missing permission to read %s", s.name, cmp.Or(descriptions[what], what)))
 	}
 	if pic.initialised || pic.incomplete() || state.Record.Exists || !slices.Contains(state.NotLooked, regions.NotLookedElsewhere) {
 		return

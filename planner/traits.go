@@ -54,6 +54,8 @@ type Traits struct {
 	Whole bool
 	// Backup: it may run only with the backup that rollout.requireBackup asks for.
 	Backup bool
+	// Initialises: it initialises the database.
+	Initialises bool
 	// Erases: it deletes data.
 	Erases bool
 	// Destroys: it deletes a StatefulSet or a volume for good.

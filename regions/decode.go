@@ -148,7 +148,7 @@ func (d *decoder) scalar(n *yaml.Node, into reflect.Value, path string) {
 	switch into.Kind() {
 	case reflect.String:
 		if (n.Kind != yaml.ScalarNode || n.ShortTag() != "!!str") && !isPlainNumber(n, path) {
-			d.wrongType(n, path, "text")
+			d.wrongType(n, path, "a string")
 			return
 		}
 		into.SetString(n.Value)
@@ -176,9 +176,9 @@ func (d *decoder) wrongType(n *yaml.Node, path, want string) {
 		hint = "use patch: |- with the same lines indented below it: kustomize expects the patch as a string"
 	case n.Kind == yaml.ScalarNode && isDuration(path):
 		hint = DurationHint(n.Value)
-	case n.Kind == yaml.ScalarNode && want == "text" && numberAs(path) == "number":
+	case n.Kind == yaml.ScalarNode && want == "a string" && numberAs(path) == "number":
 		hint = "use a plain decimal number, such as 2 or 0.5, or add a unit, such as 500m or 16Gi"
-	case n.Kind == yaml.ScalarNode && want == "text":
+	case n.Kind == yaml.ScalarNode && want == "a string":
 		hint = "quote it: " + strconv.Quote(n.Value)
 	}
 	where := place{line: n.Line, column: n.Column}

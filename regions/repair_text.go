@@ -67,6 +67,9 @@ func (c change) regionsText() []string {
 	var parts []string
 	for _, size := range slices.Sorted(maps.Keys(bySize)) {
 		text := fmt.Sprintf("add %s with %s", counted(bySize[size], "region"), replicas(size))
+		if bySize[size] > 1 {
+			text += " each"
+		}
 		if size > 1 {
 			text += " in separate zones"
 		}

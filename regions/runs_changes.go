@@ -80,7 +80,7 @@ func changeWords() map[ChangeKind][2]string {
 		ChangeRebuilt:      {"{where} rebuilt"},
 		ChangeReleased:     {"{where} partition released"},
 		ChangeHeld:         {"{where} partition pinned again"},
-		ChangeFinalized:    {"upgrade finalised"},
+		ChangeFinalized:    {"upgrade finalized"},
 		ChangeRemoved:      {"removed"},
 	}
 }

@@ -78,7 +78,7 @@ func (j *judge) sleeps() {
 				j.say(Failed, "server-version", fmt.Sprintf("the cluster runs Kubernetes %s, but container %s of StatefulSet %s "+
 					"requires %s or newer: it uses a lifecycle.preStop.sleep hook, which older API servers reject by default "+
 					"(KEP-3960)", version, c.Name, p.Name, sleepVersion),
-					"upgrade the cluster; or, if the image has a sleep command (the official etcd image does not), replace the hook "+
+					"upgrade the cluster; or, if the image has a sleep command, replace the hook "+
 						"with preStop.exec")
 			}
 		}

@@ -28,7 +28,7 @@ func (x *execution) goneSets(v view) []string {
 }
 
 // awaitedSets words the StatefulSets that are gone as things to wait for.
-func (x *execution) awaitedSets(v view) []string {
+func awaitedSets(x *execution, v view) []string {
 	gone := x.goneSets(v)
 	for i := range gone {
 		gone[i] += " to be recreated (another client deleted it)"

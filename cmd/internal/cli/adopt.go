@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -108,8 +107,8 @@ func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
 		fmt.Fprintln(a.err, "note: "+regions.OneLine(note))
 	}
 	if len(o.into) > 0 && len(o.options.Authorities) > 0 {
-		fmt.Fprintf(a.err, "start the DNS server before adopting the database: quorate dns serve -f %s\n", filepath.Join(o.dir,
-			adopt.SpreadFile))
+		fmt.Fprintf(a.err, "start the DNS server before adopting the database: quorate dns serve -f %s --listen %s\n",
+			filepath.Join(o.dir, adopt.SpreadFile), o.options.Authorities[0])
 	}
 	if err := a.takeOver(ctx, o, file); err != nil || len(o.into) == 0 {
 		return err
@@ -125,7 +124,7 @@ func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
 		existing, err := os.ReadFile(path)
 		switch earlier := adopt.WithoutNameTests(files[name]); {
 		case err != nil:
-		case bytes.Equal(existing, earlier):
+		case adopt.EqualExceptCommentText(existing, earlier):
 			files[name] = existing
 		case adopt.LacksOnlyScaleInProtection(existing, earlier):
 			files[name] = existing

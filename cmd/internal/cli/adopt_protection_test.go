@@ -46,6 +46,14 @@ func TestAdoptWritesScaleInProtection(t *testing.T) {
 	assert.NilError(t, err)
 	assert.Equal(t, string(text), string(released))
 
+	// Earlier versions also worded their comments differently.
+	for _, file := range []string{path, filepath.Join(dir, "base", "kustomization.yaml")} {
+		text, err = os.ReadFile(file)
+		assert.NilError(t, err)
+		assert.NilError(t, os.WriteFile(file, bytes.ReplaceAll(text, []byte("# "), []byte("# Earlier: ")), 0o600))
+	}
+	adopt(0)
+
 	assert.NilError(t, os.WriteFile(path, append(released, "# edited\n"...), 0o600))
 	adopt(10)
 }

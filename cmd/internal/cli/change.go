@@ -94,7 +94,7 @@ func (a *app) change(ctx context.Context, c change) error {
 		}
 	}
 	if !p.plan.Empty() {
-		err = a.session.RunPlan(ctx, p.w, p.observed, p.plan, func(lines string) session.Audience { return a.audience(p.plan, lines) })
+		err = a.session.RunPlan(ctx, p.w, p.observed, p.plan, func(lines string) session.Audience { return a.audience(p, lines) })
 	}
 	return cmp.Or(a.answered(ctx, p.w, p.plan, err), session.LeftOut(p.plan))
 }
@@ -184,10 +184,11 @@ func (a *app) announce(plan *planner.Plan) error {
 }
 
 // audience returns the audience that hears of a run and shows it.
-func (a *app) audience(plan *planner.Plan, lines string) session.Audience {
+func (a *app) audience(p planned, lines string) session.Audience {
 	view.Lines(a.err, a.narrationStyle(), lines)
 	a.saveReport() // a run that is killed leaves at least its plan
 	return minuted{a.reports.Recorder, view.NewProgress(view.Terms{
 		Out: a.out, Err: a.err, JSON: a.json(), Style: a.narrationStyle(), Screen: a.display(), Now: a.now,
-	}, plan)}
+		Rollback: p.w.TakesBack != "",
+	}, p.plan)}
 }

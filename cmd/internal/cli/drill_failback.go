@@ -45,7 +45,7 @@ func (a drillCmd) bringBack(
 	if err := session.Runnable(plan); err != nil || plan.Empty() {
 		return false, err
 	}
-	fmt.Fprintf(a.err, "the drill ended early: restoring region %s\n", region)
+	fmt.Fprintf(a.err, "the drill was aborted: restoring region %s\n", region)
 	w.Drilled = nil // the drill is over
 	return true, a.change(ctx, change{
 		consent: consent{approved: true}, plan: func(context.Context) (planned, error) { return planned{w, observed, plan}, nil },

@@ -7,16 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/go-multierror"
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/drills"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/report"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/fleet"
 	"quorate.dev/quorate/regions"
 )
@@ -193,66 +190,6 @@ func audited(w *session.Clusters, loss fleet.Loss, o drillOptions) *regions.Repl
 	}
 	return nil
 }
-
-// judge ends a drill with a verdict, which the clusters record.
-func (a drillCmd) judge(
-	ctx context.Context, w *session.Clusters, name, expected string, o drillOptions, found session.Drilled, failed error,
-) error {
-	if failed != nil {
-		found.Aborted = failed.Error()
-	}
-	aims := drill.Objectives{Recover: o.recovers, Lost: o.writesLost, Lasts: o.lasts}
-	if presets()[name].fault == planner.FaultRestart {
-		aims.Lasts = 0
-	}
-	verdict, reasons := drill.Judge(aims, found.Finding)
-	record, note := drillRecord(name, verdict, o, found), drillNote(session.Who(a.session), o, found)
-	sentence := drill.Sentence(record, note)
-	a.reports.Drill(report.Drill{
-		Sentence: sentence, Drill: name, Run: found.Run, Who: note.Who, Lost: o.lose, Verdict: verdict, Reasons: reasons,
-		Expected: expected, Aim: o.recovers, Times: found.Times, Accounts: found.Accounts,
-		Writes: found.Writes,
-	})
-	view.Drill(view.Terms{Out: a.out, JSON: a.json(), Style: a.style()}, sentence, verdict, reasons, found.Finding)
-	session.KeepDrill(context.WithoutCancel(ctx), w, record, note)
-	if failed != nil {
-		return failed
-	}
-	if verdict != drill.Passed {
-		return failure.Advise(failedDrill{verdict}, "review the downtime of each probe above; to simulate the failure with other "+
-			"replica layouts, use `quorate rehearse --lose`")
-	}
-	return nil
-}
-
-func drillRecord(name string, verdict drill.Verdict, o drillOptions, found session.Drilled) regions.DrillRecord {
-	recovered := drill.Recovered(found.Accounts, found.Times)
-	out := regions.DrillRecord{
-		Run: found.Run, Began: found.Times.Begun.UTC(), Drill: name, Lost: o.lose, Verdict: string(verdict),
-		Least: recovered.Least, Most: recovered.Most, Never: recovered.Never, Aim: o.recovers,
-	}
-	if found.Writes != nil && found.Writes.Unread == "" {
-		out.WritesLost = &found.Writes.Lost
-	}
-	return out
-}
-
-func drillNote(who string, o drillOptions, found session.Drilled) regions.DrillNote {
-	out := regions.DrillNote{Run: found.Run, Who: who, Asked: regions.AskedDatabase}
-	out.Gap, out.Failed = drill.Gap(found.Accounts, found.Times)
-	if len(o.asks) > 0 {
-		out.Asked = regions.AskedMore
-	}
-	if found.Writes != nil {
-		out.Audited, out.Acknowledged = true, found.Writes.Acknowledged
-	}
-	return out
-}
-
-// failedDrill is the error for a drill that did not pass. The view has printed why.
-type failedDrill struct{ verdict drill.Verdict }
-
-func (f failedDrill) Error() string { return "the drill " + f.verdict.String() }
 
 // probesFor returns probes that ask the database in every region that stays, and the given addresses from this machine.
 func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.Probe, error) {

@@ -43,7 +43,7 @@ func initCommand(a *app) *cobra.Command {
 			"ranges, picks a free IP address for the DNS server, and lists the two images to push to your registry.\n\n" +
 			"In a terminal, init prompts for values that it cannot detect. Otherwise, pass them as flags.",
 		Example: "  quorate init\n\n  # Run without prompts\n  quorate init --name bank --dns-zone bank.db.example.com \\\n    --image " +
-			"cockroachdb/cockroach:v25.4.1\n\n  # Run a DNS server in each cluster\n" +
+			"IMAGE:TAG\n\n  # Run a DNS server in each cluster\n" +
 			"  quorate init --name bank --registry registry.example.com/team\n\n" +
 			"  # Use two contexts, and print the topology to standard output\n" +
 			"  quorate init --context prod-us --context prod-eu --output-file -",

@@ -63,7 +63,7 @@ func plannedOperation(r Report, newImage bool) string {
 	return strings.ToUpper(name[:1]) + name[1:]
 }
 
-func updatesReplica(s planner.Step) bool { return s.Kind == planner.KindPartition && s.Disruptive() }
+func updatesReplica(s planner.Step) bool { return s.Traits().Renews && s.Disruptive() }
 
 // imageChange is a container image before and after a plan.
 type imageChange struct{ before, after string }

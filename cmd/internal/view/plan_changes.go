@@ -60,7 +60,7 @@ func stepsOf(p *planner.Plan, kind planner.Kind) []planner.Step {
 // isRecreated reports whether the change is to a StatefulSet that the plan deletes and creates again.
 func isRecreated(p *planner.Plan, c planner.ObjectChange) bool {
 	return c.Action == planner.ActionUpdate && c.Object.Is("StatefulSet") && slices.ContainsFunc(p.Steps, func(step planner.Step) bool {
-		return step.Kind == planner.KindRemake && step.Cluster == c.Cluster && step.Payload.Pool == c.Object.Name
+		return recreatesSet(step) && step.Cluster == c.Cluster && step.Payload.Pool == c.Object.Name
 	})
 }
 

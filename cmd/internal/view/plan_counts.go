@@ -58,13 +58,16 @@ func tallyOf(p *planner.Plan, skipped map[string]bool) tally {
 	return t
 }
 
+// recreatesSet reports whether a step deletes and creates a StatefulSet while its pods keep running.
+func recreatesSet(step planner.Step) bool { return step.Traits().Orphans && !step.ChangesReplicas() }
+
 func (t *tally) add(step planner.Step) {
 	switch traits, n := step.Traits(), len(step.Payload.Targets); {
-	case step.Kind == planner.KindGrow:
+	case traits.Resizes && !traits.Orphans:
 		t.expanded++
-	case step.Kind == planner.KindRemake:
+	case recreatesSet(step):
 		t.recreated++
-	case step.Kind == planner.KindFault:
+	case traits.News == regions.ChangeDrilled:
 		t.disrupted += n
 	case traits.Replicas == planner.Adds && n == 0 && step.Payload.Replicas != nil: // a StatefulSet starts all its replicas at once
 		t.started += *step.Payload.Replicas

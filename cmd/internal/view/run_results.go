@@ -71,7 +71,7 @@ func stepResult(step planner.Step) string {
 		return "partitions pinned"
 	case len(step.Payload.TakeOver) > 0:
 		return "existing objects adopted"
-	case step.Kind == planner.KindInit:
+	case step.Traits().Initialises:
 		return "database initialised"
 	case step.Traits().Erases:
 		return "data deleted"

@@ -1,8 +1,6 @@
 package view
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -166,117 +164,6 @@ func (s *Status) members(see func(ClusterStatus, PoolStatus, ReplicaStatus)) {
 			}
 		}
 	}
-}
-
-// goes says which data is about to go; empty: none.
-func (s *Status) goes() string {
-	text := ""
-	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if (roster{s}).diskGoes(m) && text == "" {
-			text = "the volume of " + m.ID.String() + " will be lost when its pod terminates"
-		}
-	})
-	for _, c := range s.Clusters {
-		if c.NamespaceGoes {
-			return namespaceText(c)
-		}
-	}
-	return text
-}
-
-func namespaceText(c ClusterStatus) string {
-	return "the namespace in " + c.Name + " is being deleted, along with its pods and PVCs"
-}
-
-// notAsked says what was not looked at: the names, or the database's own health.
-func (s *Status) notAsked() string {
-	text := ""
-	if s.Unasked {
-		text = "database health was not checked"
-	}
-	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if m.NameOK == nameUnknown && m.NameError == "" {
-			text = "DNS records were not checked"
-		}
-	})
-	return text
-}
-
-// other is the first thing that is not well and has no state of its own; empty: there is none.
-func (s *Status) other(f condition.Facts) string {
-	if s.unsure != nil {
-		return "the state ConfigMaps disagree: " + regions.OneLine(s.unsure.Error())
-	}
-	for _, c := range s.Clusters {
-		switch {
-		case c.Leaves:
-			return leavesText(c)
-		case c.Evacuation != nil && c.Evacuation.Doubt != "":
-			return "the evacuation state of region " + c.Region + " is unclear; run `quorate plan` to see how to resolve it"
-		case c.Lease != nil && c.Lease.Expired:
-			return "the lock in " + c.Name + " has expired, so its run has probably crashed; release it with `quorate unlock " +
-				regions.InLine(c.Lease.run) +
-				"`, or let the next run take it over"
-		}
-		for _, p := range c.Pools {
-			if text := cmp.Or(poolTrouble(c, p), (roster{s}).surplus(c, p)); text != "" {
-				return text
-			}
-		}
-	}
-	if warning := planner.SharedNamesWarning(s.SharedNames); warning != "" {
-		return regions.OneLine(warning)
-	}
-	if len(s.Unwell) > 0 {
-		return regions.OneLine(s.Unwell[0])
-	}
-	if text := s.wrongNames(); text != "" {
-		return text
-	}
-	if f.WayBack {
-		return "a run failed; run `quorate rollback` to revert it"
-	}
-	return roster{s}.firstLeftClaim()
-}
-
-func poolTrouble(c ClusterStatus, p PoolStatus) string {
-	name := c.Name + "/" + p.Name
-	switch {
-	case p.BeingDeleted:
-		return "StatefulSet " + name + " is being deleted; when it is gone, run `quorate apply` to recreate it"
-	case p.Hold == "gone":
-		return "StatefulSet " + name + " is missing; run `quorate apply` to recreate it"
-	case p.Hold == "released":
-		return "the partition of StatefulSet " + name + " is released, so a pod template change restarts pods without quorum checks; " +
-			"pin it with `quorate release --undo " + c.Name + "`"
-	case p.Hold == "updating", p.Hold == "not held":
-		return "the partition of StatefulSet " + name + " is not pinned, so a pod template change restarts pods; run `quorate apply` to " +
-			"pin it"
-	}
-	return ""
-}
-
-// wrongNames says how many names have no right answer; empty: all that were asked have.
-func (s *Status) wrongNames() string {
-	var wrong []string
-	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if (m.NameOK == nameWrong || m.NameError != "") && !m.passing() {
-			wrong = append(wrong, m.ID.String())
-		}
-	})
-	if len(wrong) == 0 {
-		return ""
-	}
-	slices.Sort(wrong)
-	return fmt.Sprintf("DNS does not resolve to the pod IP of %s; run `quorate dns verify` for details",
-		strings.Join(wrong[:1], "")+more(len(wrong)-1))
-}
-
-func more(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" and %d more", n)
 }
 
 // withoutSilence says what may fail if the replicas of silent clusters run after all.
