@@ -14,7 +14,7 @@ import (
 func Canonical(t *Topology) ([]byte, error) {
 	var doc yaml.Node
 	if err := doc.Encode(t); err != nil {
-		return nil, fmt.Errorf("encode topology %s: %w", t.Metadata.Name, err)
+		return nil, fmt.Errorf("cannot encode topology %s: %w", t.Metadata.Name, err)
 	}
 	list := valueOf(valueOf(&doc, "spec"), "regions")
 	for i, region := range t.Spec.Regions {
@@ -32,7 +32,7 @@ func Canonical(t *Topology) ([]byte, error) {
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
 	if err := errors.Join(encoder.Encode(&doc), encoder.Close()); err != nil {
-		return nil, fmt.Errorf("encode topology %s: %w", t.Metadata.Name, err)
+		return nil, fmt.Errorf("cannot encode topology %s: %w", t.Metadata.Name, err)
 	}
 	return out.Bytes(), nil
 }

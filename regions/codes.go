@@ -185,7 +185,8 @@ func profileCodes() []CodeDoc {
 		{codeNotForProfile, SeverityError, "a field is not supported by the selected profile"},
 		{codeMissingProfile, SeverityError, "spec.profile is missing"},
 		{codeUnknownProfile, SeverityError, "spec.profile is not the name of a built-in profile"},
-		{codeMissingBase, SeverityError, "spec.base is missing with profile generic, or points to a directory that does not exist"},
+		{codeMissingBase, SeverityError, "spec.base points to a directory that does not exist, or is not set although profile " +
+			"\"generic\" requires it"},
 		{codeInvalidBase, SeverityError, "spec.base is not a relative path to a local directory"},
 		{CodeOverlay, SeverityError, "a kustomize overlay cannot be rendered or built from the profile or from spec.base"},
 		{

@@ -24,7 +24,8 @@ func manifestCodes() []CodeDoc {
 	return []CodeDoc{
 		{CodeDataNotOnPVC, SeverityWarning, "a data, WAL or store directory of the database is not on a PVC"},
 		{CodeDestructiveFlag, SeverityWarning, "the database is started with a one-off flag that destroys data or membership"},
-		{CodeUnsafeFlag, SeverityWarning, "the database is started with a flag that risks data, or may be started with a destructive one"},
+		{CodeUnsafeFlag, SeverityWarning, "the database's command line has a flag that can cause data loss, or might pass a destructive " +
+			"flag"},
 		{CodeFlagAndVariable, SeverityWarning, "a setting is given both as a flag and as an environment variable, so the database exits"},
 		{CodeInvalidArgument, SeverityWarning, "the database cannot parse one of its arguments"},
 		{CodeStorageOverridden, SeverityWarning, "a patch or component overrides storage.size or storage.className"},

@@ -8,7 +8,7 @@ const CodeFractionalSize = "fractional-size"
 func settingCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeMissingName, SeverityError, "a required name is missing"},
-		{codeInvalidName, SeverityError, "a name is not a DNS label (RFC 1123; RFC 1035 for the deployment)"},
+		{codeInvalidName, SeverityError, "a name is not a DNS label (RFC 1123; RFC 1035 for metadata.name)"},
 		{codeReservedName, SeverityError, "a region or cluster name starts with a prefix that is reserved for quorate's own DNS records " +
 			"(join-, ns, _)"},
 		{codeNameCollision, SeverityError, "a region and a cluster have the same name, so their DNS names would collide"},
@@ -17,8 +17,8 @@ func settingCodes() []CodeDoc {
 		{codeReservedNamespace, SeverityError, "a namespace name starts with kube-, which is reserved for Kubernetes system namespaces"},
 		{codeMissingImage, SeverityError, "a required image is missing: spec.image, or an image of the in-cluster DNS server"},
 		{codeInvalidImage, SeverityError, "a value is not a valid image reference"},
-		{codeImageNotPinned, SeverityWarning, "an image has no tag or uses the tag latest, so the version that runs depends on when the " +
-			"image is pulled"},
+		{codeImageNotPinned, SeverityWarning, "an image has no tag or uses the tag \"latest\", so the version that runs depends on when " +
+			"the image is pulled"},
 		{codeMissingStorageSize, SeverityError, "storage.size is missing, and the profile requires it"},
 		{codeMissingStorageClass, SeverityError, "storage.className is missing; the profile requires it because the default " +
 			"StorageClass can change or differ between clusters"},
@@ -40,10 +40,10 @@ func settingCodes() []CodeDoc {
 			"names of all Services in a cluster"},
 		{codeZoneInClusterNames, SeverityWarning, "dns.zone is inside a cluster domain, for which the cluster's own DNS is authoritative"},
 		{codeInvalidTTL, SeverityError, "dns.ttl is not a whole number of seconds from 1s to 1h"},
-		{codeInvalidPublisher, SeverityError, "a dns.publish entry has no publisher or more than one, duplicates another entry, or " +
-			"lacks a required field"},
-		{codeInvalidKey, SeverityError, "an rfc2136 TSIG key has a missing or invalid name, or does not have exactly one valid source " +
-			"for its secret"},
+		{codeInvalidPublisher, SeverityError, "a dns.publish entry does not set exactly one publisher (serve or rfc2136), duplicates " +
+			"another entry, or lacks a required field"},
+		{codeInvalidKey, SeverityError, "an rfc2136 TSIG key has a missing or invalid name, or its secret is not read from exactly one " +
+			"valid file or environment variable"},
 		{codeRefusedAlgorithm, SeverityError, "the TSIG algorithm hmac-md5 is insecure and not allowed (RFC 8945 section 6)"},
 		{codeWeakAlgorithm, SeverityWarning, "the TSIG algorithm hmac-sha1 is no longer recommended (RFC 8945 section 6)"},
 		{codePublisherZone, SeverityError, "rfc2136.zone is neither dns.zone nor one of its parent zones"},
@@ -72,8 +72,8 @@ func runCodes() []CodeDoc {
 		{codeInvalidMaxUnavailable, SeverityError, "rollout.maxUnavailable is less than 1"},
 		{codeInvalidCanary, SeverityError, "rollout.canary.replicas is negative or exceeds the total number of replicas"},
 		{codeInvalidWindow, SeverityError, "a rollout.windows entry has an invalid time of day or an unknown time zone"},
-		{codeLocalTimeZone, SeverityWarning, "a rollout.windows entry uses the time zone Local, which depends on the machine that runs " +
-			"quorate"},
+		{codeLocalTimeZone, SeverityWarning, "a rollout.windows entry uses the time zone \"Local\", which depends on the machine that " +
+			"runs quorate"},
 		{codeInvalidCommand, SeverityError, "rollout.backupCommand does not specify a program"},
 		{codeOrderUnknownRegion, SeverityError, "rollout.order or rollout.approve lists a region that is not in the topology"},
 		{codeOrderRepeatsRegion, SeverityError, "rollout.order lists a region twice"},
@@ -101,8 +101,8 @@ func layoutCodes() []CodeDoc {
 		{codeInvalidZone, SeverityError, "an availability zone is empty, is not a valid Kubernetes label value, or cannot be used in " +
 			"the name of its StatefulSet"},
 		{codeDuplicateZone, SeverityError, "a cluster lists an availability zone twice"},
-		{codeZoneInTwoRegions, SeverityError, "an availability zone is listed in two regions, and its name shows that it belongs to the " +
-			"other region"},
+		{codeZoneInTwoRegions, SeverityError, "an availability zone is listed in two regions, although its name shows that it belongs " +
+			"to only one of them"},
 		{codeZonesNotDeclared, SeverityWarning, "a cluster lists no availability zones, so its whole region counts as one zone"},
 		{codeZonesRequired, SeverityError, "a cluster lists no availability zones, but locality.zone requires one StatefulSet per zone"},
 	}
@@ -112,12 +112,11 @@ func promiseCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeModelRequired, SeverityError, "a survival goal is set, but survive.model is not, so fault tolerance cannot be computed"},
 		{codeModelMismatch, SeverityError, "survive.model differs from the profile's model"},
-		{codeInvalidVoters, SeverityError, "survive.voters is less than 1, or is an even number with model ranges"},
-		{codeVotersMismatch, SeverityError, "survive.voters differs from the number of replicas, although every replica votes with " +
-			"model quorum-group"},
+		{codeInvalidVoters, SeverityError, "survive.voters is less than 1, or is an even number while survive.model is \"ranges\""},
+		{codeVotersMismatch, SeverityError, "survive.voters differs from the number of replicas, although every replica votes when " +
+			"survive.model is \"quorum-group\""},
 		{codeVotersOverReplicas, SeverityError, "survive.voters exceeds the total number of replicas"},
-		{codeEvenVoters, SeverityWarning, "the quorum group has an even number of members, which tolerates no more failures than one " +
-			"member fewer"},
+		{codeEvenVoters, SeverityWarning, "the quorum group has an even number of members, so the last member adds no fault tolerance"},
 		{codePromiseNotKept, SeverityError, "the layout does not meet the survival goal in survive.failure"},
 		{codeUpdatePromiseNotKept, SeverityError, "the layout does not meet the survival goal in survive.whileUpdating with " +
 			"maxUnavailable replicas down"},

@@ -160,7 +160,7 @@ func (d *decoder) scalar(n *yaml.Node, into reflect.Value, path string) {
 		}
 		into.SetInt(number)
 	default:
-		panic(fmt.Sprintf("topology field %s has kind %s, which is not decoded", path, into.Kind()))
+		panic(fmt.Sprintf("cannot decode topology field %s: unsupported Go kind %s", path, into.Kind()))
 	}
 }
 

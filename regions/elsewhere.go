@@ -60,8 +60,8 @@ func unknownFieldHint(key string, fields []string) string {
 	default:
 		return suggest(key, fields)
 	}
-	return fmt.Sprintf(`this is a manifest field; set it with a patch under spec or under a cluster: patches: [{target: {%s}, patch: "%s"}]`,
-		target, patch)
+	return fmt.Sprintf("this field belongs to a Kubernetes manifest, not to the topology. To set it, add a patch under spec or under a "+
+		"cluster: patches: [{target: {%s}, patch: \"%s\"}]", target, patch)
 }
 
 func nameContainerInHints(f *findings, t *Topology) {

@@ -54,12 +54,12 @@ func openKept(text, what string) (kept, error) {
 func (k kept) encode() (string, error) {
 	entries, err := json.Marshal(k.entries)
 	if err != nil {
-		return "", fmt.Errorf("encode the %s: %w", k.what, err)
+		return "", fmt.Errorf("cannot encode the %s: %w", k.what, err)
 	}
 	k.members[k.what] = entries
 	text, err := json.MarshalIndent(k.members, "", " ")
 	if err != nil {
-		return "", fmt.Errorf("encode the %s: %w", k.what, err)
+		return "", fmt.Errorf("cannot encode the %s: %w", k.what, err)
 	}
 	return string(text), nil
 }

@@ -88,7 +88,7 @@ func (r Runs) With(run RunRecord) (Runs, error) {
 	}
 	entry, err := json.Marshal(run.bounded())
 	if err != nil {
-		return r, fmt.Errorf("encode run %s: %w", run.ID, err)
+		return r, fmt.Errorf("cannot encode run %s: %w", run.ID, err)
 	}
 	known.entries = slices.DeleteFunc(known.entries, func(e json.RawMessage) bool { return readRun(e).ID == run.ID })
 	known.entries = slices.Insert(known.entries, 0, json.RawMessage(entry))

@@ -61,7 +61,7 @@ func Schema(describe func(typeName, fieldName string) string) ([]byte, error) {
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")
 	if err := encoder.Encode(root); err != nil {
-		return nil, fmt.Errorf("encode the schema: %w", err)
+		return nil, fmt.Errorf("cannot encode the schema: %w", err)
 	}
 	return out.Bytes(), nil
 }
@@ -91,7 +91,7 @@ func (b *schemaBuilder) of(t reflect.Type, path string) *schema {
 			s.Type = []string{"string", number}
 		}
 	default:
-		panic(fmt.Sprintf("topology field %s has kind %s, which has no schema", path, t.Kind()))
+		panic(fmt.Sprintf("cannot generate a schema for topology field %s: unsupported Go kind %s", path, t.Kind()))
 	}
 	if rule, ok := b.rules[path]; ok {
 		rule(s)

@@ -101,7 +101,7 @@ func readPatches(text string) (patchesIn, error) {
 	}
 	top, err := unaliased(root(&doc))
 	if err != nil {
-		return patchesIn{}, fmt.Errorf("read the topology: %w", err)
+		return patchesIn{}, fmt.Errorf("cannot read the topology: %w", err)
 	}
 	out := patchesIn{root: top}
 	spec := valueOf(top, "spec")
@@ -156,7 +156,7 @@ func encoded(node *yaml.Node) (string, error) {
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2) //nolint:mnd // as people write it
 	if err := errors.Join(encoder.Encode(node), encoder.Close()); err != nil {
-		return "", fmt.Errorf("re-encode the topology: %w", err)
+		return "", fmt.Errorf("cannot re-encode the topology: %w", err)
 	}
 	return out.String(), nil
 }

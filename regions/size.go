@@ -27,7 +27,7 @@ func tooManyClusters(topology *yaml.Node, f *findings) bool {
 	}
 	at := spec.Content[slices.IndexFunc(spec.Content, func(c *yaml.Node) bool { return c.Value == "regions" })]
 	f.errorAt(place{line: at.Line, column: at.Column}, "spec.regions", codeTooManyClusters,
-		"split the clusters into several deployments, each with its own topology", "the topology has %d clusters; at most %d are "+
+		"split the clusters across several databases, each with its own topology file", "the topology has %d clusters; at most %d are "+
 			"allowed", n,
 		maxClusters)
 	return true

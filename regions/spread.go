@@ -27,18 +27,20 @@ func (c profileCheck) spread() {
 	switch {
 	case !Spreads(c.t):
 		if own && c.t.RunsListMembers() {
-			c.errorf("spec.membership", codeNotForProfile, "also set spread: "+SpreadEnabled+", or remove membership",
-				"dynamic membership with your own manifests requires spread, because the manifests have a fixed member list")
+			c.errorf("spec.membership", codeNotForProfile, "also set spread: "+SpreadEnabled+", or remove spec.membership",
+				"with your own manifests (spec.base), `membership: dynamic` requires `spread: enabled`, because the manifests have a "+
+					"fixed member list")
 		}
 	case !own:
-		c.errorf(path, codeNotForProfile, "remove spread", "spread is only supported for profile %s with your own manifests "+
-			"(spec.base)", strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
+		c.errorf(path, codeNotForProfile, "remove spec.spread", "spec.spread (multi-region expansion) is only supported for profile %s "+
+			"with your own manifests (spec.base)", strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }),
+			" or "))
 	case s.Advertised != "":
-		c.errorf("spec.advertised", codeNotForProfile, "remove advertised", "advertised cannot be combined with spread: replicas "+
-			"advertise their names in the DNS zone")
+		c.errorf("spec.advertised", codeNotForProfile, "remove spec.advertised", "spec.advertised cannot be combined with `spread: "+
+			"enabled`, which makes the replicas advertise DNS names in spec.dns.zone")
 	case c.t.DeclaresMembers():
-		c.errorf(path, codeNotForProfile, "also set membership: "+MembershipDynamic, "spread requires dynamic membership, so that "+
-			"members in other regions can join")
+		c.errorf(path, codeNotForProfile, "also set membership: "+MembershipDynamic, "`spread: enabled` requires `membership: dynamic`, "+
+			"so that members in other regions can join")
 	}
 	for _, field := range []string{"spec.dataChecks", dataQuotaPath} {
 		if own && c.t.ListsMembers() && c.written(field) {

@@ -108,7 +108,7 @@ func (t Topologies) With(text string) (Topologies, error) {
 	id := idOf(without, some)
 	entry, err := json.Marshal(keptTopology{id, without, digestOf(without)})
 	if err != nil {
-		return before, fmt.Errorf("encode topology %s: %w", id, err)
+		return before, fmt.Errorf("cannot encode topology %s: %w", id, err)
 	}
 	known.entries = slices.DeleteFunc(known.entries, func(e json.RawMessage) bool { return readTopology(e).ID == id })
 	known.entries = slices.Insert(known.entries, 0, json.RawMessage(entry))
@@ -213,10 +213,10 @@ func compress(document kept) (Topologies, error) {
 	var out bytes.Buffer
 	writer := gzip.NewWriter(&out)
 	if _, err := writer.Write([]byte(text)); err != nil {
-		return "", fmt.Errorf("compress the topologies: %w", err)
+		return "", fmt.Errorf("cannot compress the topologies: %w", err)
 	}
 	if err := writer.Close(); err != nil {
-		return "", fmt.Errorf("compress the topologies: %w", err)
+		return "", fmt.Errorf("cannot compress the topologies: %w", err)
 	}
 	return Topologies(out.String()), nil
 }

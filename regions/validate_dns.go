@@ -68,9 +68,11 @@ func (c dnsCheck) clusterDomains(zone string) {
 func (c dnsCheck) publisher(path string, p Publisher) {
 	switch {
 	case p.Serve != nil && p.RFC2136 != nil:
-		c.errorf(path, codeInvalidPublisher, "put each publisher in its own list entry", "%s has two publishers", path)
+		c.errorf(path, codeInvalidPublisher, "put serve and rfc2136 in separate list entries",
+			"%s has two publishers (serve and rfc2136); an entry can have only one", path)
 	case p.Serve == nil && p.RFC2136 == nil:
-		c.errorf(path, codeInvalidPublisher, "add one, such as - serve: {listen: \"0.0.0.0:53\"}", "%s has no publisher", path)
+		c.errorf(path, codeInvalidPublisher, "add serve or rfc2136, such as - serve: {listen: \"0.0.0.0:53\"}",
+			"%s does not specify how to publish the DNS records", path)
 	case p.Serve != nil && p.Serve.Listen == "" && p.Serve.InCluster == nil && !c.written(path+".serve.listen"):
 		c.errorf(path+".serve", codeInvalidPublisher, "set listen: host:port, inCluster: {image: …, forwarder: …}, or both",
 			"%s.serve requires listen or inCluster", path)

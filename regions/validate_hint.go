@@ -10,13 +10,13 @@ func (c promiseHint) reason(l Layout, want Failure) string {
 	for _, m := range l.Members {
 		if want == FailureZone && m.Zone == "" {
 			if c.zonesHidden() {
-				return "with locality.zone none, the database does not know the availability zones of its replicas"
+				return "with `locality.zone: none`, the database does not know the availability zones of its replicas"
 			}
 			return fmt.Sprintf("cluster %q lists no availability zones", shorten(m.ID.Cluster))
 		}
 	}
 	n := newPlacement(l).voters
-	return fmt.Sprintf("quorum needs %d of the %d voters, and losing one %s can leave fewer", n/2+1, n, want)
+	return fmt.Sprintf("quorum needs %d of the %d voters, and fewer than %d may remain after one %s fails", n/2+1, n, n/2+1, want)
 }
 
 // zonesHidden reports whether the database places voters but does not know the zones.
@@ -27,7 +27,7 @@ func (c promiseHint) zonesHidden() bool {
 // text says what the layout could promise, and the smallest change that would keep the promise. If there is a second promise,
 // the change keeps that too.
 func (c promiseHint) text(l Layout, want Failure, anyDown int) string {
-	could := fmt.Sprintf("the strongest survival goal that this layout meets is %s", c.strongest(l, anyDown))
+	could := fmt.Sprintf("the strongest survival goal that this layout meets is \"%s\"", c.strongest(l, anyDown))
 	alone := repair{t: c.t, failure: want}
 	if anyDown > 0 {
 		alone = repair{t: c.t, whileUpdating: want}

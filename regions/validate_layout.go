@@ -35,7 +35,8 @@ func (c layoutCheck) replicas(cl Cluster, _ Region, path string) {
 	hasReplicas, hasPools := c.written(path+".replicas"), c.written(path+".pools")
 	switch {
 	case hasReplicas && hasPools:
-		c.errorf(path+".pools", codeReplicasAndPools, "use pools if spec.base has several StatefulSets, otherwise replicas",
+		c.errorf(path+".pools", codeReplicasAndPools, "keep the pools field if spec.base has several StatefulSets; otherwise keep the "+
+			"replicas field",
 			"cluster %q sets both replicas and pools; only one of them is allowed", shorten(cl.Name))
 	case !hasReplicas && (!hasPools || len(cl.Pools) == 0):
 		c.errorf(path+".replicas", codeMissingReplicas, "set replicas for this cluster",

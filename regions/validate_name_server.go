@@ -72,8 +72,7 @@ func (c nameServerCheck) addresses(path string, cl Cluster) {
 	}
 	if len(cl.PodCIDRs) == 0 {
 		c.errorf(path+".podCIDRs", codeMissingPodCIDRs, "set podCIDRs to the cluster's pod CIDR ranges, such as [10.1.0.0/16]",
-			"cluster %q has no podCIDRs; its in-cluster DNS server needs them because it only answers queries from the cluster's pods",
-			shorten(cl.Name))
+			"cluster %q has no podCIDRs. The in-cluster DNS server only answers queries from those address ranges", shorten(cl.Name))
 	}
 	families := map[bool]string{}
 	for i, server := range cl.DNSServers {

@@ -41,7 +41,7 @@ func (c nameCheck) deployment() {
 	name := c.t.Metadata.Name
 	switch {
 	case name == "" && !c.written("metadata.name"):
-		c.errorf("metadata.name", codeMissingName, "set metadata: {name: NAME}", "the deployment has no name")
+		c.errorf("metadata.name", codeMissingName, "set metadata: {name: NAME}", "metadata.name is missing")
 	case len(validation.IsDNS1035Label(name)) > 0:
 		c.errorf("metadata.name", codeInvalidName, "use lower-case letters, digits and hyphens, starting with a letter (RFC 1035): the "+
 			"name is also used for a Service",
@@ -51,7 +51,7 @@ func (c nameCheck) deployment() {
 			"%q has %d characters; a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
 	}
 	if !c.written("spec.namespace") && strings.HasPrefix(name, "kube-") {
-		c.errorf("metadata.name", codeReservedNamespace, "choose a different name, or set spec.namespace",
+		c.errorf("metadata.name", codeReservedNamespace, "choose a different metadata.name, or set spec.namespace",
 			"the namespace would default to %q, but the prefix kube- is reserved for Kubernetes system namespaces", shorten(name))
 	}
 	c.namespace("spec.namespace", c.t.Spec.Namespace, c.written("spec.namespace"))

@@ -16,17 +16,17 @@ func (c zoneSetCheck) check() {
 	if s := c.t.Spec; s.Profile == profileGeneric || s.Base != "" && c.t.database().Topology.OwnBase {
 		whose := "spec.base"
 		if s.Profile == profileGeneric {
-			whose = "profile " + profileGeneric
+			whose = "profile \"" + profileGeneric + "\""
 		}
-		c.errorf("spec.locality.zone", codeNotSupportedYet, "set locality.zone: none; pin your StatefulSets to availability zones in "+
-			"spec.base, and list them under pools",
+		c.errorf("spec.locality.zone", codeNotSupportedYet, "set locality.zone: none. To control placement, pin each StatefulSet in "+
+			"spec.base to an availability zone and list it in the cluster's pools field",
 			"%s uses your own StatefulSets, which quorate cannot split by availability zone", whose)
 		return
 	}
 	c.eachCluster(func(cl Cluster, _ Region, path string) {
 		if len(cl.Zones) == 0 && !c.isBroken(path+".zones") {
 			c.errorf(path+".zones", codeZonesRequired, "set zones to the values of the node label topology.kubernetes.io/zone",
-				"cluster %q lists no availability zones, but locality.zone %s creates one StatefulSet per zone", shorten(cl.Name),
+				"cluster %q lists no availability zones, but `locality.zone: %s` creates one StatefulSet per zone", shorten(cl.Name),
 				zoneBySet)
 		}
 		for i, zone := range cl.Zones {
@@ -42,9 +42,9 @@ func (c zoneSetCheck) setName(path, zone string) {
 	name := c.t.zonePool(zone)
 	switch {
 	case len(validation.IsDNS1123Label(zone)) > 0:
-		c.errorf(path, codeInvalidZone, "use only lower-case letters, digits and hyphens (RFC 1123); otherwise set locality.zone to "+
-			"podLabel (Kubernetes 1.35 or newer) or none",
-			"availability zone %q cannot be used in a StatefulSet name, and locality.zone %s names each StatefulSet after its zone",
+		c.errorf(path, codeInvalidZone, "use only lower-case letters, digits and hyphens (RFC 1123), or set locality.zone to "+
+			"\"podLabel\" (Kubernetes 1.35 or newer) or \"none\"",
+			"availability zone %q cannot be used in a StatefulSet name, and `locality.zone: %s` names each StatefulSet after its zone",
 			shorten(zone), zoneBySet)
 	case len(name) > maxStatefulSetName:
 		c.errorf(path, codeNameTooLong, fmt.Sprintf("shorten metadata.name to at most %d characters", maxStatefulSetName-len(zone)-1),

@@ -18,7 +18,7 @@ func (c profileCheck) check() {
 	case s.Profile == "":
 		c.errorf("spec.profile", codeMissingProfile, "use one of: "+strings.Join(ProfileNames(), ", "), "spec.profile is missing")
 	case strings.HasPrefix(s.Profile, ".") || strings.HasPrefix(s.Profile, "/"):
-		c.errorf("spec.profile", codeNotSupportedYet, "use profile generic, and set base to your own kustomize directory",
+		c.errorf("spec.profile", codeNotSupportedYet, "set profile: generic, and set spec.base to your own kustomize directory",
 			"custom profiles (%s) are not supported yet", shorten(s.Profile))
 	case !slices.Contains(ProfileNames(), s.Profile):
 		c.errorf("spec.profile", codeUnknownProfile, suggest(s.Profile, ProfileNames()), "unknown profile %q", shorten(s.Profile))
@@ -32,13 +32,13 @@ func (c profileCheck) check() {
 	c.advertisedNames()
 	c.oneOf("spec.dataChecks", s.DataChecks, dataCheckModes())
 	if s.DataChecks == DataChecksEnabled && !ChecksData(s.Profile) {
-		c.errorf("spec.dataChecks", codeNotForProfile, "remove dataChecks", "profile %s does not support dataChecks", s.Profile)
+		c.errorf("spec.dataChecks", codeNotForProfile, "remove dataChecks", "profile \"%s\" does not support dataChecks", s.Profile)
 	}
 	c.oneOf("spec.scaleInProtection", s.ScaleInProtection, scaleInProtectionModes())
 	c.oneOf("spec.membership", s.Membership, memberships())
 	if s.Membership != "" && !c.t.ListsMembers() {
-		c.errorf("spec.membership", codeNotForProfile, "remove membership", "profile %s does not support membership: its replicas start "+
-			"without a member list", s.Profile)
+		c.errorf("spec.membership", codeNotForProfile, "remove spec.membership", "profile \"%s\" does not support spec.membership, "+
+			"because its replicas start without a member list", s.Profile)
 	}
 	c.spread()
 	c.podSecurity()
@@ -61,17 +61,17 @@ func (c profileCheck) podSecurity() {
 func (c profileCheck) builtInManifests() {
 	s := c.t.Spec
 	if s.Base != "" {
-		c.errorf("spec.base", codeNotSupportedYet, "remove base, or use profile generic",
+		c.errorf("spec.base", codeNotSupportedYet, "remove spec.base, or set profile: generic",
 			"profile %s does not support your own manifests (spec.base) yet", s.Profile)
 	}
 	if s.Container != "" {
-		c.errorf("spec.container", codeNotForProfile, "remove container; it only applies to profile generic",
+		c.errorf("spec.container", codeNotForProfile, "remove spec.container; the field only applies to profile \"generic\"",
 			"profile %s already defines the database container", s.Profile)
 	}
 	c.eachCluster(func(cl Cluster, _ Region, path string) {
 		if c.written(path + ".pools") {
-			c.errorf(path+".pools", codeNotForProfile, "use replicas instead", "profile %s does not support pools: it has a single "+
-				"pool", s.Profile)
+			c.errorf(path+".pools", codeNotForProfile, "set the cluster's replicas field instead",
+				"profile \"%s\" does not support the pools field, which is for your own manifests with several StatefulSets", s.Profile)
 		}
 	})
 }
@@ -79,14 +79,14 @@ func (c profileCheck) builtInManifests() {
 func (c profileCheck) userManifests() {
 	s := c.t.Spec
 	if s.Base == "" {
-		c.errorf("spec.base", codeMissingBase, "set base to the path of your kustomize directory",
-			"profile generic requires your own manifests (spec.base)")
+		c.errorf("spec.base", codeMissingBase, "set spec.base to the path of your kustomize directory",
+			"profile \"generic\" requires your own manifests (spec.base)")
 	}
 	c.basePath()
 	for _, path := range []string{"spec.storage", "spec.resources"} {
 		if c.written(path) {
 			c.errorf(path, codeNotForProfile, "set it in the manifests under spec.base instead",
-				"%s cannot be used with profile generic: your own manifests define this setting", path)
+				"%s cannot be used with profile \"generic\": your own manifests define this setting", path)
 		}
 	}
 }
@@ -98,11 +98,12 @@ func (c profileCheck) basePath() {
 	hint := "use a path relative to the topology file, such as ./base"
 	switch {
 	case strings.HasPrefix(base, "/"):
-		c.errorf("spec.base", codeInvalidBase, hint, "base %q is an absolute path, which is not portable between machines", shorten(base))
+		c.errorf("spec.base", codeInvalidBase, hint, "spec.base %q is an absolute path, which is not portable between machines",
+			shorten(base))
 	case strings.Contains(base, "://"), strings.Contains(base, "@"), strings.Contains(base, "?"):
-		c.errorf("spec.base", codeInvalidBase, hint, "base %q is remote, so its content could change without notice", shorten(base))
+		c.errorf("spec.base", codeInvalidBase, hint, "spec.base %q is remote, so its content could change without notice", shorten(base))
 	case strings.ContainsAny(base, "\\\x00\n"):
-		c.errorf("spec.base", codeInvalidBase, hint+", with forward slashes", "base %q is not a valid path", shorten(base))
+		c.errorf("spec.base", codeInvalidBase, hint+", with forward slashes", "spec.base %q is not a valid path", shorten(base))
 	}
 }
 
@@ -120,7 +121,7 @@ func (c profileCheck) profileOverBase() {
 	if s.TLS.Mode == "" {
 		c.errorf("spec.tls.mode", codeTLSRequired, "set tls: {mode: secret} if your manifests provide the database's certificates, "+
 			"otherwise tls: {mode: disabled}",
-			"tls.mode is required with spec.base, because the commands of profile %s depend on whether the replicas use TLS", s.Profile)
+			"tls.mode is required with spec.base, because quorate needs to know whether to connect to %s with TLS", s.Profile)
 	}
 }
 
@@ -132,9 +133,10 @@ func (c profileCheck) advertisedNames() {
 		return
 	}
 	if s.Base == "" || !c.t.database().Topology.OwnBase {
-		c.errorf(path, codeNotForProfile, "remove advertised",
-			"advertised is only supported for profile %s with your own manifests (spec.base); otherwise replicas advertise their names "+
-				"in the DNS zone", strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
+		c.errorf(path, codeNotForProfile, "remove spec.advertised",
+			"spec.advertised is only supported for profile %s with your own manifests (spec.base). In all other cases, replicas "+
+				"advertise DNS names in spec.dns.zone",
+			strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
 		return
 	}
 	if !strings.Contains(s.Advertised, "{pod}") || len(validation.IsDNS1123Subdomain(advertisedName(s.Advertised, "pod",

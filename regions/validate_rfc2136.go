@@ -97,7 +97,7 @@ func (c updateCheck) key(path, prefix, name, file, env string) {
 	case file == "" && env == "":
 		c.errorf(at+"File", codeInvalidKey, "set "+prefix+"File to a file such as ./tsig.key, or "+prefix+"Env to the name of an "+
 			"environment variable",
-			"no source is set for the secret of the TSIG key")
+			"the secret of the TSIG key is not configured")
 	case env != "" && !regexp.MustCompile(patternVariable).MatchString(env):
 		c.errorf(at+"Env", codeInvalidKey, "use the name of an environment variable, such as QUORATE_TSIG_KEY; never put the secret "+
 			"itself in the topology",
@@ -113,10 +113,10 @@ func (c updateCheck) reverseZones(path string, zones []string) {
 		switch {
 		case isClassless(zone):
 			c.errorf(item(path, i), codeInvalidReverseZone,
-				"use the reverse zone of the whole /24, such as 2.0.192.in-addr.arpa, if your DNS server hosts it; otherwise remove "+
-					"this entry and have the owner of that zone add the PTR records",
-				"%q is a classless reverse zone (RFC 2317), but the addresses' reverse DNS names belong to the zone of the whole /24",
-				shorten(zone))
+				"if your DNS server hosts the reverse zone of the whole /24, use that zone, such as 2.0.192.in-addr.arpa. Otherwise, "+
+					"remove this entry and ask the zone's owner to add the PTR records",
+				"%q is a classless reverse zone (RFC 2317), which is not supported: quorate writes PTR records to the zone of the whole "+
+					"/24", shorten(zone))
 		case !isReverseZone(zone):
 			c.errorf(item(path, i), codeInvalidReverseZone, "use a reverse zone that your DNS server hosts, such as 1.10.in-addr.arpa "+
 				"for 10.1.0.0/16", "%q is not a reverse DNS zone", shorten(zone))

@@ -49,7 +49,7 @@ func (c rolloutCheck) window(at string, w Window) {
 		c.oneOf(item(at+".days", i), day, weekdays())
 	}
 	if _, err := time.Parse(clockForm, w.From); w.From == endOfDay {
-		c.errorf(at+".from", codeInvalidWindow, "use 00:00, and list the following day in days",
+		c.errorf(at+".from", codeInvalidWindow, "set from: \"00:00\", and list the following day in the days field",
 			"a maintenance window cannot start at %s", endOfDay)
 	} else if err != nil {
 		c.errorf(at+".from", codeInvalidWindow, "use HH:MM, such as 22:00", "%q is not a valid time of day", shorten(w.From))

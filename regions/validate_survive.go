@@ -44,8 +44,8 @@ func (c survivalCheck) model() {
 		}
 	default:
 		if s.Model != "" && s.Model != own && slices.Contains(modelValues(), string(s.Model)) {
-			c.errorf("spec.survive.model", codeModelMismatch, "remove model; the profile defines it",
-				"profile %s uses model %s, so survive.model cannot be %s", c.t.Spec.Profile, own, s.Model)
+			c.errorf("spec.survive.model", codeModelMismatch, "remove survive.model; the profile defines it",
+				"profile \"%s\" uses the quorum model \"%s\", so survive.model cannot be \"%s\"", c.t.Spec.Profile, own, s.Model)
 		}
 		s.Model = own
 	}
@@ -60,9 +60,9 @@ func (c survivalCheck) noModel() {
 		promise *Failure
 	}{{"spec.survive.failure", &s.Failure}, {"spec.survive.whileUpdating", &s.WhileUpdating}} {
 		if slices.Contains(Failures(), *p.promise) {
-			c.errorf(p.path, codeModelRequired, "set survive.model: quorum-group if all replicas vote in one group; otherwise set the "+
-				"survival goal to none",
-				"%s is %s, but fault tolerance cannot be computed without survive.model", p.path, *p.promise)
+			c.errorf(p.path, codeModelRequired, "if all replicas vote in one group, set survive.model: quorum-group. Otherwise, set "+
+				"this field to \"none\"",
+				"%s is \"%s\", but fault tolerance cannot be computed without survive.model", p.path, *p.promise)
 		}
 		if *p.promise == "" {
 			*p.promise = FailureNone
@@ -94,18 +94,18 @@ func (c survivalCheck) voters(total int) bool {
 	path := "spec.survive.voters"
 	switch {
 	case s.Model == ModelQuorumGroup && s.Voters != total:
-		c.errorf(path, codeVotersMismatch, "remove voters, or set it to "+fmt.Sprint(total),
-			"with model %s, every replica votes: there are %d voters, not %d", ModelQuorumGroup, total, s.Voters)
+		c.errorf(path, codeVotersMismatch, "remove survive.voters, or set it to "+fmt.Sprint(total),
+			"with `survive.model: %s`, every replica votes, so survive.voters must be %d, not %d", ModelQuorumGroup, total, s.Voters)
 		return false
 	case s.Model == ModelQuorumGroup && total%2 == 0:
 		c.warnf("spec.regions", codeEvenVoters, fmt.Sprintf("use %d or %d replicas", total-1, total+1),
-			"%d voters tolerate no more failures than %d", total, total-1)
+			"an even number of voters adds no fault tolerance: %d voters tolerate the same number of failures as %d", total, total-1)
 	case s.Model == ModelRanges && s.Voters%2 == 0:
 		c.errorf(path, codeInvalidVoters, fmt.Sprintf("use %d or %d", s.Voters-1, s.Voters+1),
-			"%d voters is an even number, which tolerates no more failures than one voter fewer", s.Voters)
+			"survive.voters must be an odd number, not %d: an even number adds no fault tolerance", s.Voters)
 		return false
 	case s.Model == ModelRanges && s.Voters > total:
-		c.errorf(path, codeVotersOverReplicas, fmt.Sprintf("use at least %d replicas, or fewer voters", s.Voters),
+		c.errorf(path, codeVotersOverReplicas, fmt.Sprintf("use at least %d replicas, or lower survive.voters", s.Voters),
 			"%d voters per range require at least that many replicas, but the topology has only %d", s.Voters, total)
 		return false
 	}
@@ -153,7 +153,8 @@ func (c survivalCheck) whileUpdating() {
 	if s.WhileUpdating == "" {
 		s.WhileUpdating = exposure.Strongest()
 		c.notef("spec.survive.whileUpdating", codePromiseComputed, "",
-			"survive.whileUpdating is not set and defaults to %s: with %s down, the database %s", s.WhileUpdating, replicas(down), exposure)
+			"survive.whileUpdating is not set and defaults to \"%s\": with %s down, the database %s", s.WhileUpdating, replicas(down),
+			exposure)
 		return
 	}
 	if s.WhileUpdating != FailureNone && !exposure.Survives[s.WhileUpdating] {
@@ -201,8 +202,9 @@ func (c survivalCheck) computePromise(total int) {
 		}
 	}
 	s.Voters = voters(s.Failure)
-	c.notef("spec.survive.failure", codePromiseComputed, "set it explicitly, so that a later layout change cannot silently lower it",
-		"survive.failure is not set and defaults to %s, with %s", s.Failure, counted(s.Voters, "voter"))
+	c.notef("spec.survive.failure", codePromiseComputed, "set the field explicitly, so that a later layout change cannot silently lower "+
+		"the survival goal",
+		"survive.failure is not set and defaults to \"%s\", with %s", s.Failure, counted(s.Voters, "voter"))
 }
 
 // RepairFor returns the beginning of the hint that names the smallest change by which a layout could promise to survive a failure.

@@ -11,8 +11,9 @@ import (
 func (c checker) security() {
 	switch mode := c.t.Spec.TLS.Mode; {
 	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.database().Certificates.Optional && !Spreads(c.t):
-		c.errorf("spec.tls.mode", codeNotSupportedYet, "first apply the topology with mode: "+tlsDisabled+" and spread: "+SpreadEnabled,
-			"with your own manifests (spec.base), tls.mode %s requires replicas that use their names in the DNS zone (spec.spread)", mode)
+		c.errorf("spec.tls.mode", codeNotSupportedYet, "first apply the topology with tls.mode: "+tlsDisabled+" and spread: "+SpreadEnabled,
+			"with your own manifests (spec.base), `tls.mode: %s` requires `spread: enabled`, which gives the replicas DNS names in "+
+				"spec.dns.zone", mode)
 	case mode != "":
 		c.supported("spec.tls.mode", mode, tlsModes(), c.t.securityBuilt()...)
 	}
@@ -32,13 +33,14 @@ func (c checker) certificatesNeeded() {
 	case needed != CertificatesOptional:
 	case !c.t.Secure():
 		c.errorf(path, codeNotForProfile, "remove tls.certificates, or choose a tls.mode that uses certificates",
-			"tls.certificates cannot be optional with tls.mode %s, which uses no certificates", tlsDisabled)
+			"`tls.certificates: optional` cannot be combined with `tls.mode: %s`, which uses no certificates", tlsDisabled)
 	case c.t.database().Certificates.Optional && c.t.Spec.Base != "" && !c.t.MountsCertificates():
-		c.errorf(path, codeNotForProfile, "remove tls.certificates, or set mode: "+TLSBuiltin+" or "+TLSCertManager,
-			"with tls.mode %s, your own manifests define whether certificates are required", TLSSecret)
+		c.errorf(path, codeNotForProfile, "remove tls.certificates, or set tls.mode to \""+TLSBuiltin+"\" or \""+TLSCertManager+"\"",
+			"`tls.certificates: optional` cannot be combined with `tls.mode: %s`, because your own manifests define whether "+
+				"certificates are required", TLSSecret)
 	case !c.t.database().Certificates.Optional:
-		c.errorf(path, codeNotForProfile, "remove tls.certificates", "tls.certificates cannot be optional for this deployment: replicas "+
-			"with TLS cannot communicate with replicas without TLS")
+		c.errorf(path, codeNotForProfile, "remove tls.certificates", "`tls.certificates: optional` is not supported for this database, "+
+			"because replicas with TLS cannot communicate with replicas without TLS")
 	}
 }
 
@@ -49,8 +51,8 @@ func (c checker) certificatesDirectory() {
 	switch {
 	case tls.Directory == "":
 	case tls.Mode != TLSSecret || c.t.Spec.Base == "":
-		c.errorf(path, codeNotForProfile, "remove directory", "directory only applies to tls.mode %s with your own manifests "+
-			"(spec.base); otherwise quorate sets the mount path", TLSSecret)
+		c.errorf(path, codeNotForProfile, "remove tls.directory", "tls.directory only applies to `tls.mode: %s` with your own manifests "+
+			"(spec.base). In all other cases, quorate sets the mount path", TLSSecret)
 	case !directoryPattern.MatchString(tls.Directory):
 		c.errorf(path, codeUnknownValue, "use the path where the container mounts the certificates, such as "+
 			c.t.database().Certificates.Directory,
@@ -67,11 +69,11 @@ func (c ownTLSCheck) files() {
 	switch {
 	case tls.Files == nil:
 	case tls.Mode != TLSSecret || c.t.Spec.Base == "" || len(c.t.database().Running.TLS.Client) == 0:
-		c.errorf(path, codeNotForProfile, "remove files", "files only applies to tls.mode %s with your own manifests (spec.base), and "+
-			"only to databases with configurable certificate file names", TLSSecret)
+		c.errorf(path, codeNotForProfile, "remove tls.files", "tls.files only applies to `tls.mode: %s` with your own manifests "+
+			"(spec.base), and only to databases with configurable certificate file names", TLSSecret)
 	case tls.Directory != "":
-		c.errorf(path, codeNotForProfile, "remove directory", "directory has no effect when files is set, because files contains "+
-			"absolute paths")
+		c.errorf(path, codeNotForProfile, "remove tls.directory", "tls.directory has no effect when tls.files is set, because tls.files "+
+			"contains absolute paths")
 	default:
 		for _, file := range [][2]string{{"ca", tls.Files.CA}, {"cert", tls.Files.Cert}, {"key", tls.Files.Key}} {
 			if !PlainPath(file[1]) {
@@ -86,8 +88,8 @@ func (c ownTLSCheck) services() {
 	const path = "spec.tls.services"
 	names := c.t.Spec.TLS.Services
 	if len(names) > 0 && c.t.Spec.Base == "" {
-		c.errorf(path, codeNotForProfile, "remove services", "services only applies to your own manifests (spec.base); otherwise "+
-			"quorate creates the Services")
+		c.errorf(path, codeNotForProfile, "remove tls.services", "tls.services only applies to your own manifests (spec.base). Without "+
+			"spec.base, quorate creates the Services itself")
 	}
 	for i, name := range names {
 		if len(validation.IsDNS1123Label(name)) > 0 {
@@ -116,12 +118,12 @@ func (c checker) issuer() {
 		case tls.AlsoTrust != "":
 			path = also
 		}
-		c.errorf(path, codeNotForProfile, "remove the field, or set mode: "+TLSCertManager, "this field only applies to tls.mode %s",
-			TLSCertManager)
+		c.errorf(path, codeNotForProfile, "remove the field, or set tls.mode: "+TLSCertManager,
+			"this field only applies to `tls.mode: %s`", TLSCertManager)
 	case tls.Mode != TLSCertManager:
 	case tls.Issuer == nil || tls.Issuer.Name == "":
 		c.errorf(issuer, codeTLSRequired, "set issuer: {name: …, kind: ClusterIssuer} to an issuer that exists in every cluster",
-			"tls.mode %s requires tls.issuer", TLSCertManager)
+			"`tls.mode: %s` requires tls.issuer", TLSCertManager)
 	case tls.AlsoTrust != "":
 		c.authorities(also, tls.AlsoTrust)
 	}

@@ -19,7 +19,7 @@ func (c checker) supported(path, value string, known []string, built ...string) 
 	case !slices.Contains(known, value):
 		c.errorf(path, codeUnknownValue, suggest(value, known), "%s cannot be %q", path, shorten(value))
 	case !slices.Contains(built, value):
-		c.errorf(path, codeNotSupportedYet, "use "+strings.Join(built, " or "), "quorate does not support %s %s yet", path, value)
+		c.errorf(path, codeNotSupportedYet, "use "+strings.Join(built, " or "), "quorate does not support `%s: %s` yet", path, value)
 	}
 }
 
@@ -71,7 +71,7 @@ func (c checker) image(path, image string) {
 		c.warnf(path, codeImageNotPinned, "add a version tag", "image %q has no tag", shorten(image))
 	case tagged.Tag() == "latest":
 		c.warnf(path, codeImageNotPinned, "use a version tag",
-			"the tag latest is not pinned: the version depends on when each node pulls the image")
+			"the image tag \"latest\" is not pinned: the version depends on when each node pulls the image")
 	}
 }
 
@@ -93,7 +93,7 @@ func (c checker) namespace(path, value string, own bool) {
 		return
 	}
 	if c.label(path, value, codeInvalidNamespace) && strings.HasPrefix(value, "kube-") {
-		c.errorf(path, codeReservedNamespace, "use a dedicated namespace for the deployment",
+		c.errorf(path, codeReservedNamespace, "use a dedicated namespace for the database",
 			"namespace %q is reserved: the prefix kube- is for Kubernetes system namespaces", value)
 	}
 }

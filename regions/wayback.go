@@ -23,8 +23,8 @@ type WayBack struct {
 	Worked bool
 }
 
-var errNoWayBack = errors.New("no earlier successful run with different StatefulSets or replica counts is recorded, so there is nothing " +
-	"to roll back to")
+var errNoWayBack = errors.New("there is nothing to roll back to: the run history has no earlier successful run with different " +
+	"StatefulSets or replica counts")
 
 // FindWayBack looks through the records for the run whose topology is to be restored: the named one, or the latest one that
 // succeeded with other StatefulSets or numbers of replicas than the last run wants. After a rollback it finds the same run again,

@@ -171,7 +171,7 @@ func Unfit(t *regions.Topology, cluster string, all []regions.ClusterState, name
 func refusedBetween(
 	t *regions.Topology, cluster string, own regions.CertificatesState, want Wanted, all []regions.ClusterState, now time.Time,
 ) []string {
-	const yet = " yet: keep both CAs in ca.crt until all clusters have new certificates, and run `quorate apply` after each change"
+	const yet = " yet. Keep both CAs in ca.crt until all clusters have new certificates. Run `quorate apply` after each change"
 	var out []string
 	for _, other := range all {
 		theirs := Offered(t, other.Cluster, all)

@@ -47,7 +47,7 @@ func (p Pair) Key() []byte { return *p.key }
 func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
-		return nil, fmt.Errorf("generate the CA key: %w", err)
+		return nil, fmt.Errorf("cannot generate the CA key: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "quorate CA of " + shortened(deployment)},
@@ -56,7 +56,7 @@ func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 	}
 	der, err := x509.CreateCertificate(random, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("create the CA certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the CA certificate: %w", err)
 	}
 	certificate, err := x509.ParseCertificate(der)
 	return &CA{[]*x509.Certificate{certificate}, key}, err
@@ -136,7 +136,7 @@ func parseKey(data []byte) (any, error) {
 func (a *CA) Issue(want Wanted, now time.Time, random io.Reader) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
-		return Pair{}, fmt.Errorf("generate the key for %s: %w", want.File, err)
+		return Pair{}, fmt.Errorf("cannot generate the private key for certificate %s: %w", want.File, err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: want.User},
@@ -149,11 +149,11 @@ func (a *CA) Issue(want Wanted, now time.Time, random io.Reader) (Pair, error) {
 	}
 	der, err := x509.CreateCertificate(random, template, a.chain[0], key.Public(), a.key)
 	if err != nil {
-		return Pair{}, fmt.Errorf("issue certificate %s: %w", want.File, err)
+		return Pair{}, fmt.Errorf("cannot issue certificate %s: %w", want.File, err)
 	}
 	certificate, err := x509.ParseCertificate(der)
 	if err != nil {
-		return Pair{}, fmt.Errorf("issue certificate %s: %w", want.File, err)
+		return Pair{}, fmt.Errorf("cannot issue certificate %s: %w", want.File, err)
 	}
 	return pair([]*x509.Certificate{certificate}, key)
 }
@@ -179,7 +179,7 @@ func earlier(a, b time.Time) time.Time {
 func pair(chain []*x509.Certificate, key crypto.Signer) (Pair, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return Pair{}, fmt.Errorf("encode a private key: %w", err)
+		return Pair{}, fmt.Errorf("cannot encode a private key: %w", err)
 	}
 	encoded := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 	return Pair{Encode(chain), &encoded}, nil

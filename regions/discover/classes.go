@@ -142,8 +142,8 @@ func (b classes) class() (name string, why []string) {
 	}
 	why = []string{text, b.passedOver(name), "The class is set explicitly because a cluster's default can change."}
 	if len(immediate) > 0 {
-		why = append(why, fmt.Sprintf("In %s, it provisions volumes before pods are scheduled (volumeBindingMode Immediate), so the "+
-			"volume determines the pod's availability zone.", strings.Join(immediate, ", ")))
+		why = append(why, fmt.Sprintf("In %s, this StorageClass provisions volumes before pods are scheduled (volumeBindingMode: "+
+			"Immediate), so the volume determines the pod's availability zone.", strings.Join(immediate, ", ")))
 	}
 	return name, append(why, sentence(b.slowIn(name)))
 }

@@ -175,8 +175,8 @@ func (b *builder) beforeApply() []string {
 		out = append(out, "push the two DNS server images to "+b.choices.Registry+", using the commands in the comment above "+
 			"spec.dns.publish")
 	case b.choices.Profile != "generic" && len(b.choices.Authorities) == 0 && !b.sandbox():
-		out = append(out, "no DNS server is configured for the replicas' DNS names: choose one under spec.dns (see the comment there); "+
-			"until then, every plan is refused (no-authority)")
+		out = append(out, "configure a DNS server for the replicas' DNS names under spec.dns (the comment in the file lists the "+
+			"options). Without a DNS server, every plan is refused (no-authority)")
 	}
 	for _, c := range b.collisions {
 		out = append(out, c.String())

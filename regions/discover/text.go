@@ -121,7 +121,7 @@ func (b *builder) workload(w *page) {
 		w.linef("  membership: %s", regions.MembershipDynamic)
 	}
 	w.comment(2, "Pods run as non-root user 1000 to meet the restricted Pod Security Standard. On OpenShift, which assigns user IDs per "+
-		"namespace, use openshift instead.")
+		"namespace, set podSecurity: openshift instead.")
 	w.linef("  podSecurity: %s", regions.PodSecurityRestricted)
 }
 
