@@ -24,7 +24,7 @@ func sayReplace(f Facts) (what, next string) {
 	first := f.Replace[0]
 	text := first.Replica + " is down: " + first.Why
 	if more := len(f.Replace) - 1; more > 0 {
-		text += fmt.Sprintf("; %d more may need replacement", more)
+		text += fmt.Sprintf("; %d more of the replicas may need replacement", more)
 	}
 	return text + "; the database " + tolerance(f.MayFail), first.Next
 }

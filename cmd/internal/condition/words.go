@@ -10,7 +10,7 @@ import (
 )
 
 func sayWrong(f Facts) (what, next string) {
-	return "this status may describe a different deployment: " + strings.TrimSuffix(f.Wrong, "."), ""
+	return "this status may describe the wrong clusters or database: " + strings.TrimSuffix(f.Wrong, "."), ""
 }
 
 func sayUnknown(f Facts) (what, next string) {
@@ -23,7 +23,7 @@ func reach(f Facts) string {
 }
 
 func sayNotInstalled(Facts) (what, next string) {
-	return "the deployment does not exist in any cluster", "run `quorate apply` to install it"
+	return "the database is not installed in any cluster", "run `quorate apply` to install it"
 }
 
 func sayNoQuorum(f Facts) (what, next string) {

@@ -86,7 +86,7 @@ func sayLeft(f Facts) (what, next string) {
 		return text, f.remedy()
 	}
 	if r.OnlyLock != "" {
-		return text, r.next() + "; if it reports no changes, release the lock with `quorate unlock " + r.OnlyLock + "`"
+		return text, r.next() + ". If that command reports no changes, release the lock with `quorate unlock " + r.OnlyLock + "`"
 	}
 	return text, r.next()
 }

@@ -73,7 +73,7 @@ func (k keeping) spread(ctx context.Context, found certificates.Authorities, cop
 			continue
 		}
 		if err := k.Keepers[cluster].KeepCA(ctx, k.Topology.Metadata.Name, content); err != nil {
-			return fmt.Errorf("copy the CA to %s: %w", cluster, err)
+			return fmt.Errorf("cannot copy the CA to %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -102,8 +102,8 @@ func (k keeping) read(
 	}
 	newest, one, other, ok := certificates.Newest(kept)
 	if !ok {
-		return newest, nil, nil, fmt.Errorf("%s and %s store different CAs in Secret %s: delete the Secret whose CA did not issue the "+
-			"replicas' certificates", keepers[one], keepers[other], regions.CAName(k.Topology.Metadata.Name))
+		return newest, nil, nil, fmt.Errorf("%s and %s store different CAs in Secret %s. Check which CA issued the replicas' "+
+			"certificates, and delete the Secret with the other CA", keepers[one], keepers[other], regions.CAName(k.Topology.Metadata.Name))
 	}
 	return newest, copies, silent, nil
 }
@@ -117,7 +117,7 @@ type keeperAnswer struct {
 func (k keeping) readOne(ctx context.Context, cluster string) (keeperAnswer, error) {
 	content, err := k.Keepers[cluster].ReadCA(ctx, k.Topology.Metadata.Name)
 	if err != nil {
-		err = fmt.Errorf("read the CA: %w", err)
+		err = fmt.Errorf("cannot read the CA: %w", err)
 		if _, unreachable := errors.AsType[*kube.Unreachable](err); unreachable {
 			return keeperAnswer{silent: err}, nil
 		}
@@ -125,7 +125,8 @@ func (k keeping) readOne(ctx context.Context, cluster string) (keeperAnswer, err
 	}
 	found, err := certificates.ReadAuthorities(content)
 	if err != nil {
-		return keeperAnswer{}, fmt.Errorf("read the CA from Secret %s in %s: %w", regions.CAName(k.Topology.Metadata.Name), cluster, err)
+		return keeperAnswer{}, fmt.Errorf("cannot read the CA from Secret %s in %s: %w", regions.CAName(k.Topology.Metadata.Name),
+			cluster, err)
 	}
 	return keeperAnswer{kept: found}, nil
 }

@@ -188,7 +188,7 @@ func (p Certificates) shownAt(ctx context.Context, id regions.ReplicaID, name st
 	})
 	// A server that wants a certificate of the client may end the handshake after it has shown its own.
 	if err := client.HandshakeContext(ctx); len(shown) == 0 {
-		return nil, fmt.Errorf("TLS handshake with %s on port %d: %w", id, port, err)
+		return nil, fmt.Errorf("TLS handshake with %s on port %d failed: %w", id, port, err)
 	}
 	return shown, nil
 }
@@ -221,7 +221,7 @@ func (p Certificates) IssueClient(ctx context.Context, user string) (client cert
 	found, _, silent, err := keepers.read(ctx, clustersOf(told))
 	if err == nil && found.Present == nil {
 		_, lost := keepers.lost(ctx)
-		err = cmp.Or(silent, lost, failure.Advise(failure.Invalid(errors.New("the deployment has no CA yet")),
+		err = cmp.Or(silent, lost, failure.Advise(failure.Invalid(errors.New("the database has no CA yet")),
 			"run `quorate apply` first"))
 	}
 	if err != nil {
@@ -229,8 +229,8 @@ func (p Certificates) IssueClient(ctx context.Context, user string) (client cert
 	}
 	lowest, highest := certificates.Generations(told)
 	if lowest < highest && certificates.Move(highest) == certificates.MoveTrustBoth {
-		return client, nil, failure.Advise(failure.Invalid(errors.New("a CA rotation is in progress: the new CA is not trusted in all "+
-			"clusters yet, and a certificate from the current CA would soon stop working")),
+		return client, nil, failure.Advise(failure.Invalid(errors.New("a CA rotation is in progress, so no client certificate can be "+
+			"issued. The new CA is not trusted in all clusters yet, and a certificate from the current CA would soon stop working")),
 			"re-run `quorate certs rotate --ca` to resume the rotation")
 	}
 	issuer, trusted := found.ForClients(lowest)

@@ -123,7 +123,7 @@ func (p Certificates) printedFile(ctx context.Context, id regions.ReplicaID, nam
 	file := path.Join(p.Topology.CertificatesDirectory(), name)
 	result, err := p.Exec(ctx, id, append(append([]string{}, facts.Print...), file))
 	if err == nil && result.ExitCode != 0 {
-		err = fmt.Errorf("%s: read %s: exit code %d: %s", id, file, result.ExitCode, strings.TrimSpace(result.Stderr))
+		err = fmt.Errorf("%s: cannot read %s: exit code %d: %s", id, file, result.ExitCode, strings.TrimSpace(result.Stderr))
 	}
 	if err != nil {
 		return "", err

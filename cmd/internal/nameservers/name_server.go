@@ -168,7 +168,7 @@ func (z Zone) Standing(answering []string) (Client, string, bool) {
 // Own starts a name server in this process, which watches these clusters. The text says where it is; the returned function ends it.
 func (z Zone) Own(ctx context.Context, slots []regions.ReplicaID, clusters []string) (Client, string, func() error, error) {
 	failed := func(err error) (Client, string, func() error, error) {
-		return Client{}, "", nil, fmt.Errorf("start the DNS server for %s: %w", z.Topology.Spec.DNS.Zone, err)
+		return Client{}, "", nil, fmt.Errorf("cannot start the DNS server for %s: %w", z.Topology.Spec.DNS.Zone, err)
 	}
 	server, err := z.Server(ctx, slots, clusters)
 	if err != nil {

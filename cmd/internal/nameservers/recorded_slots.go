@@ -32,7 +32,8 @@ func SeedsKnown(observed []planner.Observation, missing error) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no reachable cluster has a state ConfigMap that assigns the seed DNS names to replicas: %w", missing)
+	return fmt.Errorf("no reachable cluster has a state ConfigMap that assigns the seed DNS names (join addresses) to replicas: %w",
+		missing)
 }
 
 // RecordedSlots keeps the seed names of a long-running server at the replicas that the clusters have on record.
@@ -61,7 +62,8 @@ func (r *RecordedSlots) Known() (<-chan struct{}, error) {
 	case <-r.known:
 		return r.known, nil
 	default:
-		return r.known, errors.New("no state ConfigMap has been read yet, so the seed DNS name assignments are unknown")
+		return r.known, errors.New("no state ConfigMap has been read yet, so the assignment of seed DNS names (join addresses) to " +
+			"replicas is unknown")
 	}
 }
 

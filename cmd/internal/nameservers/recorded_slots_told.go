@@ -44,7 +44,7 @@ func (u unreadRecords) list(separator string, describe func(unreadRecord) string
 func (r *RecordedSlots) tell(told *serve.Told, err error) {
 	if err == nil {
 		if *told != (serve.Told{}) {
-			r.log.Warn("seed DNS name assignments are readable again") // as loud as the failure
+			r.log.Warn("the assignment of seed DNS names (join addresses) to replicas is readable again") // as loud as the failure
 		}
 		*told = serve.Told{}
 		return
@@ -53,10 +53,11 @@ func (r *RecordedSlots) tell(told *serve.Told, err error) {
 	why := unread.list(", ", func(r unreadRecord) string { return r.cluster + ": " + kube.Brief(r.err) })
 	switch whole, brief, lasts := told.Next(why, r.now()); {
 	case whole:
-		r.log.Warn("cannot read the seed DNS name assignments from any state ConfigMap; leaving the seed DNS records unchanged",
+		r.log.Warn("cannot read the assignment of seed DNS names (join addresses) to replicas from any state ConfigMap; leaving their "+
+			"DNS records unchanged",
 			"error", err)
 	case brief:
 		clusters := unread.list(", ", func(r unreadRecord) string { return r.cluster })
-		r.log.Warn("still cannot read the seed DNS name assignments", "unread", clusters, "for", lasts)
+		r.log.Warn("still cannot read the assignment of seed DNS names (join addresses) to replicas", "unread", clusters, "for", lasts)
 	}
 }

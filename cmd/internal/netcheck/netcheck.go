@@ -123,7 +123,7 @@ func (p *prober) each(do func(cluster string) *preflight.Probe) map[string]*pref
 func (p *prober) fromPods(ctx context.Context, o Options) (found map[string]*preflight.Probe, err error) {
 	id := make([]byte, 4)
 	if _, err := io.ReadFull(p.Random, id); err != nil {
-		return nil, fmt.Errorf("generate a name for the probe Job: %w", err)
+		return nil, fmt.Errorf("cannot generate a name for the probe Job: %w", err)
 	}
 	name := "quorate-preflight-" + hex.EncodeToString(id)
 	defer func() { err = errors.Join(err, p.end(ctx, name)) }()
@@ -181,8 +181,8 @@ func (p *prober) start(ctx context.Context, name string, job kube.Probe, o Optio
 	problem := func(format string, args ...any) *preflight.Probe {
 		return &preflight.Probe{
 			Problem: fmt.Sprintf(format, args...),
-			Mend: "make sure that a pod with image " + o.Image + " can run in namespace " + job.Namespace + "; quorate rbac --mode " +
-				"probe prints the required permissions",
+			Mend: "make sure that a pod with image " + o.Image + " can run in namespace " + job.Namespace + ". To see the required " +
+				"permissions, run `quorate rbac --mode probe`",
 		}
 	}
 	if err := cluster.StartProbe(ctx, job); err != nil {
@@ -240,7 +240,7 @@ func (p *prober) ask(ctx context.Context, cluster string, job kube.Probe, pod st
 	if err != nil {
 		return &preflight.Probe{
 			Problem: "could not run the network check from the probe pod: " + err.Error(),
-			Mend:    "use an image with this version of quorate; quorate rbac --mode probe prints the required permissions",
+			Mend:    "use an image with this version of quorate. To see the required permissions, run `quorate rbac --mode probe`",
 		}
 	}
 	return preflight.Learned(cluster, "pod "+pod, asked, preflight.ReadAnswers(out))
@@ -268,8 +268,8 @@ func (p *prober) end(ctx context.Context, name string) error {
 		if err != nil {
 			mu.Lock()
 			defer mu.Unlock()
-			errs = append(errs, fmt.Errorf("cluster %s: could not confirm that the network probe pod was deleted: %w; Kubernetes will "+
-				"delete it automatically; to delete it now, run: kubectl --context %s -n %s delete job %s", cluster, err,
+			errs = append(errs, fmt.Errorf("cluster %s: could not confirm that the network probe pod was deleted: %w. Kubernetes will "+
+				"delete the pod automatically. To delete it now, run: kubectl --context %s -n %s delete job %s", cluster, err,
 				p.contextOf(cluster), job.Namespace, name))
 		}
 		return nil

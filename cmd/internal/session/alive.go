@@ -30,7 +30,7 @@ func (s *Session) markAlive(dir, run string) (end func() error, err error) {
 	}
 	file := aliveFile(dir, run)
 	if err := os.WriteFile(file, []byte(machine), 0o600); err != nil {
-		return nil, fmt.Errorf("mark the run as active: %w", err)
+		return nil, fmt.Errorf("cannot mark the run as active: %w", err)
 	}
 	lock := flock.New(file)
 	if taken, err := lock.TryLock(); err != nil || !taken {

@@ -104,7 +104,7 @@ func (q questions) askLatestBackup(ctx context.Context, observed []planner.Obser
 	}
 	stdout, err := q.askAnyReplica(ctx, observed, *hook)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("query the database: %w", err)
+		return time.Time{}, fmt.Errorf("cannot query the database: %w", err)
 	}
 	return answers.ReadBackup(*hook, stdout)
 }

@@ -114,8 +114,8 @@ func (s *Session) tell(
 		heard = told
 	} else if len(told) > 0 {
 		err = errors.Join(err, failure.Advise(failure.Silent(fmt.Errorf("the request was recorded only in %s, but needs a majority of "+
-			"clusters", strings.Join(told, ", "))), "re-run the command when the other clusters are reachable; a run that excludes "+
-			"those clusters will continue"))
+			"clusters", strings.Join(told, ", "))), "re-run the command when the other clusters are reachable. Until then, a run that "+
+			"excludes the clusters named above will not see the request"))
 	}
 	return heard, errors.Join(err, Silence(observed))
 }

@@ -101,7 +101,7 @@ func leaveNamespace(ctx context.Context, c *kube.Cluster, name string) (string, 
 		return err == nil && left == "", err
 	})
 	if err != nil && !wait.Interrupted(err) || ctx.Err() != nil {
-		return "", fmt.Errorf("delete namespace %s: %w", name, err)
+		return "", fmt.Errorf("cannot delete namespace %s: %w", name, err)
 	}
 	return why, nil
 }

@@ -13,11 +13,12 @@ import (
 func (d *Deployment) whole(way regions.WayBack) ([]byte, error) {
 	text, missing, err := regions.WithSecretsOf(way.Text, d.read.Data)
 	if err != nil {
-		return nil, fmt.Errorf("load the topology of run %s: %w", regions.InLine(way.To.ID), err)
+		return nil, fmt.Errorf("cannot load the topology of run %s: %w", regions.InLine(way.To.ID), err)
 	}
 	if len(missing) > 0 {
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("run %s patched values into Secrets; such values are not recorded in the "+
-			"run history, and are missing from %s: %s", regions.InLine(way.To.ID), d.File, regions.OneLine(strings.Join(missing, "; ")))),
+		return nil, failure.Advise(failure.Invalid(fmt.Errorf("run %s patched values into Secrets, and the run history does not store "+
+			"Secret values. These patches are missing from %s: %s", regions.InLine(way.To.ID), d.File,
+			regions.OneLine(strings.Join(missing, "; ")))),
 			"restore these patches in the topology file as they were for that run (for example with git), then re-run the command")
 	}
 	return []byte(text), nil

@@ -34,7 +34,7 @@ func (w *Clusters) IssueAll(ctx context.Context, due []planner.DueCredentials) (
 func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([]kube.Grant, error) {
 	own, err := w.ByName[cluster].OwnAccounts(ctx, w.Scopes[cluster])
 	if err != nil {
-		return nil, fmt.Errorf("check which tokens the DNS server in %s can renew: %w", cluster, err)
+		return nil, fmt.Errorf("cannot check which tokens the DNS server in %s can renew: %w", cluster, err)
 	}
 	grants := make([]kube.Grant, len(peers))
 	errs := make([]error, len(peers))
@@ -54,8 +54,8 @@ func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([
 	var got []kube.Grant
 	for i, peer := range peers {
 		if errs[i] != nil {
-			problems = multierror.Append(problems, fmt.Errorf("issue a token for the DNS server in %s to watch cluster %s: %w", cluster,
-				peer, errs[i]))
+			problems = multierror.Append(problems, fmt.Errorf("cannot issue a token for the DNS server in %s to watch cluster %s: %w",
+				cluster, peer, errs[i]))
 			continue
 		}
 		got = append(got, grants[i])
@@ -64,7 +64,7 @@ func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([
 		return nil, problems.ErrorOrNil()
 	}
 	if err := w.ByName[cluster].StoreGrants(ctx, w.Scopes[cluster], got); err != nil {
-		return nil, multierror.Append(problems, fmt.Errorf("store the tokens of the DNS server in %s: %w", cluster, err))
+		return nil, multierror.Append(problems, fmt.Errorf("cannot store the tokens of the DNS server in %s: %w", cluster, err))
 	}
 	return got, problems.ErrorOrNil()
 }

@@ -143,7 +143,7 @@ func (d Declaration) base(also []string) (root fs.FS, dir string, err error) {
 	}
 	p := regions.Problem{
 		Severity: regions.SeverityError, Code: regions.CodeMissingBase, Path: field, Line: regions.LineOf(d.Data, d.File, field),
-		Hint: "set the path of your kustomize directory, relative to the topology file",
+		Hint: "set spec.base to the path of your kustomize directory, relative to the topology file",
 	}
 	what := ""
 	outside, isOutside := errors.AsType[border.Outside](err)
@@ -197,7 +197,7 @@ func (d *Deployment) build() error {
 // checked returns the objects of an overlay, if they are what the topology asks for in its cluster.
 func (d *Deployment) checked(overlay kustomize.Overlay, built build.Built) ([]map[string]any, error) {
 	if built.Err != nil {
-		return nil, fmt.Errorf("build the overlay of %s: %w", overlay.Cluster, built.Err)
+		return nil, fmt.Errorf("cannot build the overlay of %s: %w", overlay.Cluster, built.Err)
 	}
 	cluster, known := d.Topology.ClusterByName(overlay.Cluster)
 	if !known {

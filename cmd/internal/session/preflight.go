@@ -38,9 +38,9 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 	}
 	found := preflight.Judge(w.PreflightSettings(), sites)
 	if preflight.Worst(found) == preflight.Failed {
-		return failure.Advise(failure.Unsafe(errors.New(failures("preflight checks failed: the clusters cannot run the deployment "+
+		return failure.Advise(failure.Unsafe(errors.New(failures("preflight checks failed: the clusters cannot run the database "+
 			"(nothing was changed)", found))),
-			"fix the failed checks, then re-run the command; if a node autoscaler will add the missing nodes, pass --skip-preflight")
+			"fix the failed checks, then re-run the command. If a node autoscaler will add the missing nodes, pass --skip-preflight")
 	}
 	for _, f := range found {
 		if f.Level == preflight.Warning && f.Check == "pod-addresses" { // nothing mends that later
@@ -89,8 +89,8 @@ func (s *Session) Probe(
 		return nil
 	}
 	if w.Topology.Spec.Network.Mode != "flat" {
-		return failure.Invalid(fmt.Errorf("network.mode is %s: the network check requires network.mode flat, in which pods reach each "+
-			"other by IP address", w.Topology.Spec.Network.Mode))
+		return failure.Invalid(fmt.Errorf("network.mode is %s, but the network check requires `network.mode: flat` (pods reach each "+
+			"other by IP address)", w.Topology.Spec.Network.Mode))
 	}
 	network := netcheck.Network{
 		Topology: w.Topology, Clusters: w.ByName, Desired: w.Desired, Exec: PodsPort{w}.Exec, Now: w.Now, Random: s.Random,

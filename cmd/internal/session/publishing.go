@@ -55,7 +55,7 @@ func followedByRun(ctx context.Context, w *Clusters, observed []planner.Observat
 	watched := slices.DeleteFunc(w.Names(), func(cluster string) bool { return slices.Contains(out, cluster) })
 	server, err := w.Zone().Server(ctx, planner.Slots(w.Input(observed)), watched)
 	if err != nil {
-		return nil, fmt.Errorf("watch DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
+		return nil, fmt.Errorf("cannot watch the clusters for changes to the DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}
 	known := func() (<-chan struct{}, error) { return nil, nil } // a run decides where the seed names point
 	return &nameservers.Followed{Zone: w.Zone(), Server: server, SlotsKnown: known, Out: out, Retired: plan.Removed()}, nil
@@ -76,8 +76,8 @@ func finish(ctx context.Context, writer *sync.Writer, out io.Writer) {
 	}
 	left := unsettled(ctx, writer)
 	if ended(); len(left) > 0 {
-		fmt.Fprintf(out, "some DNS records may not have been published to %s yet: run `quorate dns apply` once, or `quorate dns sync` "+
-			"to keep them up to date\n", strings.Join(left, ", "))
+		fmt.Fprintf(out, "some DNS records may not have been published to %s yet. Run `quorate dns apply` to publish the records once, "+
+			"or `quorate dns sync` to keep them up to date\n", strings.Join(left, ", "))
 	}
 }
 

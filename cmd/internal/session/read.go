@@ -26,7 +26,7 @@ func ReadFile(ctx context.Context, path string, also ...string) ([]byte, error) 
 		return nil, failure.Advise(failure.Invalid(fmt.Errorf("%s does not exist", path)),
 			"specify the topology file with -f, or create one with `quorate init`")
 	case err != nil:
-		return nil, failure.Invalid(fmt.Errorf("read %s: %w", path, err))
+		return nil, failure.Invalid(fmt.Errorf("cannot read %s: %w", path, err))
 	case info.IsDir():
 		return nil, failure.Advise(failure.Invalid(fmt.Errorf("%s is a directory", path)),
 			"pass the topology file to -f, not its directory")
@@ -46,7 +46,7 @@ func ReadFile(ctx context.Context, path string, also ...string) ([]byte, error) 
 	case c := <-read:
 		return c.data, c.err
 	case <-ctx.Done():
-		return nil, fmt.Errorf("read %s: %w", path, context.Cause(ctx))
+		return nil, fmt.Errorf("cannot read %s: %w", path, context.Cause(ctx))
 	}
 }
 
@@ -76,13 +76,13 @@ func readBounded(path string) ([]byte, error) {
 	const limit = 16 << 20
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("read %s: %w", path, err))
+		return nil, failure.Invalid(fmt.Errorf("cannot read %s: %w", path, err))
 	}
 	defer func() { _ = f.Close() }()
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
 	switch {
 	case err != nil:
-		return nil, failure.Invalid(fmt.Errorf("read %s: %w", path, err))
+		return nil, failure.Invalid(fmt.Errorf("cannot read %s: %w", path, err))
 	case len(data) > limit:
 		return nil, failure.Invalid(fmt.Errorf("%s exceeds the maximum topology size of %d bytes", path, limit))
 	}

@@ -31,7 +31,7 @@ func (w *Clusters) Revoke(ctx context.Context, owner string, states []regions.Cl
 		group.Go(func() {
 			out[i] = Revoked{Cluster: s.Cluster, Ended: s.Authority != nil && s.Authority.Accounts[owner] != ""}
 			if err := w.revokeIn(ctx, s.Cluster, owner); err != nil {
-				out[i].Err = fmt.Errorf("revoke the credentials of %s in %s: %w", owner, s.Cluster, err)
+				out[i].Err = fmt.Errorf("cannot revoke the credentials of %s in %s: %w", owner, s.Cluster, err)
 			}
 		})
 	}

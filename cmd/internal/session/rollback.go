@@ -33,8 +33,8 @@ func (s *Session) Back(
 	}
 	way, err := votesIn(w).WayBack(planner.States(observed), run, s.Now())
 	if err != nil {
-		return none(failure.Advise(failure.Invalid(err), "pick a run from `quorate history` and pass its ID with --to, or restore the "+
-			"previous values in the topology and run `quorate apply`"))
+		return none(failure.Advise(failure.Invalid(err), "pick a run from `quorate history` and pass its ID with --to. Alternatively, "+
+			"restore the previous values in the topology and run `quorate apply`"))
 	}
 	if way.Doubt != "" {
 		err = doubted(way)
@@ -55,7 +55,7 @@ func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error
 	}
 	read, err := Parse(text, now.File)
 	if err != nil {
-		return nil, fmt.Errorf("load the topology of run %s: %w", way.To.ID, err)
+		return nil, fmt.Errorf("cannot load the topology of run %s: %w", way.To.ID, err)
 	}
 	for i, region := range read.Topology.Spec.Regions {
 		for j, c := range region.Clusters {
@@ -75,7 +75,7 @@ func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("load the topology of run %s: %w", way.To.ID, err)
+		return nil, fmt.Errorf("cannot load the topology of run %s: %w", way.To.ID, err)
 	}
 	d.Resized = resized(read.Topology, regions.Staying(now.Topology))
 	d.contexts = map[string]string{} // a cluster that was added since leaves

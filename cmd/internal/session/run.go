@@ -95,7 +95,7 @@ func (s *Session) wants(w *Clusters, plan *planner.Plan) (by regions.RunRecord, 
 		topology, _, err = regions.WithoutSecrets(topology)
 	}
 	if err != nil {
-		return by, "", fmt.Errorf("record the topology: %w", err)
+		return by, "", fmt.Errorf("cannot prepare the topology for the run history: %w", err)
 	}
 	by = s.runner()
 	by.Topology, by.Sets, by.TakesBack = regions.TopologyID(topology), planner.SetsDigest(w.Desired), w.TakesBack
@@ -129,7 +129,7 @@ func (s *Session) interruptible(ctx context.Context) (context.Context, <-chan st
 func (s *Session) RunID() (string, error) {
 	suffix := make([]byte, 3)
 	if _, err := io.ReadFull(s.Random, suffix); err != nil {
-		return "", fmt.Errorf("generate a run ID: %w", err)
+		return "", fmt.Errorf("cannot generate a run ID: %w", err)
 	}
 	return s.Now().UTC().Format("20060102T150405Z") + "-" + hex.EncodeToString(suffix), nil
 }
@@ -142,11 +142,11 @@ func (s *Session) openJournal(deployment, run string) (*os.File, error) {
 	}
 	dir := filepath.Join(state, deployment)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("create the journal directory: %w", err)
+		return nil, fmt.Errorf("cannot create the journal directory: %w", err)
 	}
 	file, err := os.OpenFile(filepath.Join(dir, run+".jsonl"), os.O_CREATE|os.O_EXCL|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open the journal: %w", err)
+		return nil, fmt.Errorf("cannot open the journal: %w", err)
 	}
 	if err := errors.Join(atomicfile.SyncDir(dir), atomicfile.SyncDir(state), atomicfile.SyncDir(filepath.Dir(state))); err != nil {
 		return nil, errors.Join(err, file.Close())

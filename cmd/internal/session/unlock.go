@@ -48,7 +48,7 @@ func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, er
 			continue
 		}
 		if failed := port.Release(ctx, state.Cluster, run); failed != nil {
-			err = errors.Join(err, fmt.Errorf("unlock %s: %w", state.Cluster, failed))
+			err = errors.Join(err, fmt.Errorf("cannot release the lock in %s: %w", state.Cluster, failed))
 			continue
 		}
 		clusters = append(clusters, state.Cluster)
@@ -90,7 +90,7 @@ func (w *Clusters) unrenewed(ctx context.Context, locked []regions.ClusterState,
 				return failure.Advise(&kube.Held{
 					Cluster: state.Cluster, Lease: state.Namespace + "/" + regions.RecordName(w.Topology.Metadata.Name),
 					Holder: run, Info: state.Lease.HolderInfo, Expires: w.Now().Add(leaseTTL),
-				}, "that run is still active: interrupt its process, or wait for it to finish")
+				}, "the run that holds the lock is still active: interrupt its process, or wait for it to finish")
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 	}
 	key := regions.ObjectRef{APIVersion: "v1", Kind: "Secret", Namespace: name, Name: name}
 	if err := c.Delete(ctx, key); err != nil {
-		return nil, fmt.Errorf("delete the CA key in %s: %w", cluster, err)
+		return nil, fmt.Errorf("cannot delete the CA key in %s: %w", cluster, err)
 	}
 	if err := awaitDeleted(ctx, p.w, cluster, key); err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (p withdrawalPort) EndLeases(ctx context.Context, cluster, holder string) (
 		if held, taken := errors.AsType[*kube.Held](err); taken {
 			stays = append(stays, fmt.Sprintf("%s: Lease %s was not deleted, because it is held by %s", cluster, name, who(held)))
 		} else if err != nil {
-			return stays, fmt.Errorf("delete Lease %s in %s: %w", name, cluster, err)
+			return stays, fmt.Errorf("cannot delete Lease %s in %s: %w", name, cluster, err)
 		} else if err := awaitDeleted(ctx, p.w, cluster, leaseRef(scope.Namespace, name)); err != nil {
 			return stays, err
 		}
@@ -67,7 +67,7 @@ func (p withdrawalPort) EndAccess(ctx context.Context, cluster, leaver string) (
 			stays = append(stays, fmt.Sprintf("%s: %s was not deleted and may still exist: %s", cluster, ref,
 				regions.OneLine(kube.Unnamed(err).Error())))
 		} else if err != nil {
-			return stays, fmt.Errorf("delete %s in %s: %w", ref, cluster, err)
+			return stays, fmt.Errorf("cannot delete %s in %s: %w", ref, cluster, err)
 		} else if err := awaitDeleted(ctx, p.w, cluster, ref); err != nil {
 			return stays, err
 		}

@@ -58,9 +58,8 @@ func (c Certificates) Text(w io.Writer) {
 	}
 	plainTable(w, rows)
 	for _, c := range c.Waiting {
-		fmt.Fprintf(w, "%s: cert-manager renewed the certificates on %s, but the replicas still use the previous ones, which expire on "+
-			"%s\n", c.Cluster,
-			c.Since.Format(time.DateOnly), c.Expires.Format(time.DateOnly))
+		fmt.Fprintf(w, "%s: cert-manager renewed the certificates on %s, but the replicas still use the previous certificates, which "+
+			"expire on %s\n", c.Cluster, c.Since.Format(time.DateOnly), c.Expires.Format(time.DateOnly))
 	}
 }
 

@@ -52,7 +52,7 @@ func (l Lock) Text(w io.Writer, now time.Time) {
 		case c.Expires.After(now):
 			state = "renewed " + c.Renewed.Format(time.RFC3339)
 		default:
-			state = "expired " + c.Expires.Format(time.RFC3339) + "; the next run takes over the lock"
+			state = "expired " + c.Expires.Format(time.RFC3339) + "; the next command that needs the lock takes it over"
 		}
 		rows = append(rows, []string{c.Cluster, c.Run, cmp.Or(c.Holder, "unknown"), state})
 	}

@@ -248,7 +248,8 @@ func planRefusals(w io.Writer, s Style, p *planner.Plan) {
 		}
 		s.text(w, fmt.Sprintf("  %s %s", s.paint(red, r.Code+":"), r.Message), 6)
 		if more > 0 {
-			s.text(w, "      "+s.paint(faint, fmt.Sprintf("and %d more with this code in %s", more, cmp.Or(r.Cluster, "this plan"))), 6)
+			s.text(w, "      "+s.paint(faint, fmt.Sprintf("and %d more with the same refusal code in %s", more, cmp.Or(r.Cluster,
+				"this plan"))), 6)
 		}
 		if r.Hint != "" {
 			s.text(w, "      "+r.Hint, 6)

@@ -52,11 +52,11 @@ func survivalGoal(steady, updating regions.Failure) string {
 	case !isFailure(steady):
 		return "none"
 	case !isFailure(updating):
-		return "survive a " + string(steady) + " failure (no goal during a run)"
+		return "survive a " + string(steady) + " failure (no goal during a rollout)"
 	case steady == updating:
-		return "survive a " + string(steady) + " failure, also during a run"
+		return "survive a " + string(steady) + " failure, also during a rollout"
 	}
-	return "survive a " + string(steady) + " failure (a " + string(updating) + " failure during a run)"
+	return "survive a " + string(steady) + " failure (a " + string(updating) + " failure during a rollout)"
 }
 
 func isFailure(f regions.Failure) bool { return f != "" && f != regions.FailureNone }
@@ -68,9 +68,9 @@ func guaranteeText(g planner.Guarantee) string {
 	case !isFailure(g.Failure):
 		return rules + "no fault tolerance"
 	case !isFailure(g.WhileUpdating):
-		return rules + "only that a " + string(g.Failure) + " failure is tolerated, and none during a run"
+		return rules + "only that a " + string(g.Failure) + " failure is tolerated, and no fault tolerance during a rollout"
 	}
-	return rules + "only that a " + string(g.Failure) + " failure is tolerated (a " + string(g.WhileUpdating) + " failure during a run)"
+	return rules + "only that a " + string(g.Failure) + " failure is tolerated (a " + string(g.WhileUpdating) + " failure during a rollout)"
 }
 
 // weakestRule says which data has the weakest guarantee, if the database does not treat all data alike.
@@ -89,9 +89,9 @@ func weakestRule(rules []regions.Replication) string {
 
 func ruleText(rule regions.Replication) string {
 	if rule.OneRegion {
-		return fmt.Sprintf("%d voters of %s, all in one region", rule.Voters, rule.Of)
+		return fmt.Sprintf("%d voting replicas for %s, all in one region", rule.Voters, rule.Of)
 	}
-	return fmt.Sprintf("%d voters of %s", rule.Voters, rule.Of)
+	return fmt.Sprintf("%d voting replicas for %s", rule.Voters, rule.Of)
 }
 
 // steadyLabel says whether the zones and nodes are those of running pods, or those of the topology.

@@ -128,7 +128,8 @@ func (p statusPage) deploymentDetails() []string {
 func (u UpgradeStatus) line() string {
 	text := "the upgrade can still be rolled back to version " + regions.InLine(u.From)
 	if u.Until.IsZero() {
-		return text + "; `quorate apply` resumes the upgrade and finalizes it"
+		return text + ". To resume and finalize the upgrade, run `quorate apply`"
 	}
-	return text + ", until you run `quorate finalize` or the first `quorate apply` after " + tableTime(u.Until) + " UTC"
+	return text + ". It becomes permanent when you run `quorate finalize`, or with the first `quorate apply` after " +
+		tableTime(u.Until) + " UTC"
 }

@@ -31,7 +31,7 @@ func diskText(f fullness.Figure) string {
 	if f.Claim != "" {
 		name, whose = "PVC "+f.ID.Cluster+"/"+regions.InLine(f.Claim), "the kubelet"
 	}
-	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; highest of all volumes)", name, f.Percent, amount(f.Used),
+	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; no other volume is fuller)", name, f.Percent, amount(f.Used),
 		amount(f.Of), whose)
 }
 
@@ -177,7 +177,8 @@ func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 	style.text(w, "  "+map[fullness.Need]string{
 		fullness.NeedsRoom:       "Defragmentation alone will not free enough space: most of the quota holds live data.",
 		fullness.NeedsDefragment: "Defragmentation will free enough space.",
-		fullness.MayNeedRoom:     "Defragmentation may free enough space. If you have already compacted, try it first.",
+		fullness.MayNeedRoom: "Defragmentation may free enough space. If you have already compacted the history, try " +
+			"defragmentation first.",
 	}[way.Needs], 2)
 	raise := "Either increase " + way.Field + " (keep it below " + limit + "). The update restarts one member at a time"
 	if way.Disarm != "" {
@@ -185,7 +186,7 @@ func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 	}
 	step(raise+":", "quorate apply")
 	step("Or delete keys that you no longer need:", way.Delete)
-	step("Then re-run `quorate status` to get the latest revision, and compact the history up to it:", way.Compact)
+	step("Then re-run `quorate status` to get the latest revision, and compact the history up to that revision:", way.Compact)
 	then := "Then"
 	if way.Delete == "" {
 		then = "Or"
@@ -193,9 +194,9 @@ func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 	step(then+" defragment one member at a time, while all others are up. A member serves no requests during defragmentation:",
 		way.Defragment...)
 	if way.LivenessSeconds > 0 {
-		style.text(w, fmt.Sprintf("  The liveness probe restarts a member after about %s of defragmentation, which aborts it without data "+
-			"loss. If it takes longer, increase livenessProbe.failureThreshold and the quota in one `quorate apply`, then defragment.",
-			time.Duration(way.LivenessSeconds)*time.Second), 2)
+		style.text(w, fmt.Sprintf("  If defragmentation takes longer than about %s, the liveness probe restarts the member. This aborts "+
+			"the defragmentation without data loss. In that case, increase livenessProbe.failureThreshold and the quota in one `quorate "+
+			"apply`, then defragment again.", time.Duration(way.LivenessSeconds)*time.Second), 2)
 	}
 	step("Finally, disarm the alarm to allow writes again:", way.Disarm)
 }

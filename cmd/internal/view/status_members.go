@@ -80,14 +80,14 @@ func (s roster) listTrouble(c ClusterStatus) string {
 	joins := slices.ContainsFunc(s.Moves, func(m MoveStatus) bool { return m.ID.Cluster == c.Name && m.Kind != regions.MoveLeaves })
 	switch {
 	case c.MemberList == listMissing:
-		return fmt.Sprintf("the member list is missing in %s (ConfigMap %s), so pods that read it cannot start there", c.Name,
-			regions.MemberListName(s.Deployment))
+		return fmt.Sprintf("the member list is missing in %s (ConfigMap %s), so pods in that cluster that use this ConfigMap cannot "+
+			"start", c.Name, regions.MemberListName(s.Deployment))
 	case c.MemberList == listFounding && regions.HoldsData(s.topology, s.states):
-		return "the member list in " + c.Name + " is still open for bootstrap, so replicas with empty volumes would bootstrap a second " +
+		return "the member list in " + c.Name + " still allows bootstrapping, so replicas with empty volumes would bootstrap a second " +
 			"database"
 	case c.MemberList == listOpen && !joins:
-		return "the member list in " + c.Name + " is still open for joining, so a replica with an empty volume could start under a " +
-			"previous member's identity"
+		return "the member list in " + c.Name + " still allows new members to join, so a replica with an empty volume could start under " +
+			"a previous member's identity"
 	}
 	return ""
 }
@@ -204,7 +204,7 @@ func leavesText(c ClusterStatus) string {
 	text := fmt.Sprintf("cluster %s (context %s) is no longer in the topology; run `quorate apply` to remove it from the deployment",
 		c.Name, regions.InLine(c.Context))
 	if !c.Reachable {
-		text += "; if the cluster is permanently lost, add --exclude-region " + c.Region
+		text += ". If the cluster is permanently lost, add --exclude-region " + c.Region
 	}
 	return text
 }
@@ -233,7 +233,7 @@ func (s roster) listLine(c ClusterStatus) string {
 	case s.work == condition.Installing, strings.Contains(s.Sentence, what):
 		return ""
 	case c.MemberList == listFounding && slices.ContainsFunc(s.Replace, func(r Replacement) bool { return r.Reason == neverStarted }):
-		return what + "; the list is closed once every member has started or been replaced"
+		return what + ". Bootstrapping is disabled once every member has started or been replaced"
 	}
 	return what + "; run `quorate apply` to fix it"
 }

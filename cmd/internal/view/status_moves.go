@@ -54,7 +54,7 @@ func word(kind regions.MoveKind) string {
 func (m MoveStatus) words() string {
 	switch {
 	case m.Kind == regions.MoveLeaves && m.Gone:
-		return "is decommissioned; its pod has yet to be deleted and its PVC retained"
+		return "is decommissioned, but its pod is not deleted yet (its PVC will be retained)"
 	case m.Holds > 0:
 		return "is " + word(m.Kind) + ", with " + toMove(m.Holds)
 	}

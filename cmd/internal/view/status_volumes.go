@@ -98,8 +98,8 @@ func (f shelf) move(out *VolumeStatus, remade bool) {
 		out.Command, out.next = "quorate apply --new-volumes-only", "run `quorate apply --new-volumes-only`, then "+out.next
 	}
 	if out.Fit == regions.TooLarge {
-		out.next = fmt.Sprintf("to keep the current size, set %s to %s; otherwise %s", sizeField(f.s.topology, out.ID.Cluster),
-			regions.InLine(out.Asks), out.next)
+		out.next = fmt.Sprintf("to keep the current size, set %s to %s. To change the size, %s", sizeField(f.s.topology,
+			out.ID.Cluster), regions.InLine(out.Asks), out.next)
 	}
 }
 

@@ -57,9 +57,8 @@ func (s *Status) other(f condition.Facts) string {
 		case c.Evacuation != nil && c.Evacuation.Doubt != "":
 			return "the evacuation state of region " + c.Region + " is unclear; run `quorate plan` to see how to resolve it"
 		case c.Lease != nil && c.Lease.Expired:
-			return "the lock in " + c.Name + " has expired, so its run has probably crashed; release it with `quorate unlock " +
-				regions.InLine(c.Lease.run) +
-				"`, or let the next run take it over"
+			return "the lock in " + c.Name + " has expired, so its holder has probably crashed. Release the lock with `quorate " +
+				"unlock " + regions.InLine(c.Lease.run) + "`, or let the next run take it over"
 		}
 		for _, p := range c.Pools {
 			if text := cmp.Or(poolTrouble(c, p), (roster{s}).surplus(c, p)); text != "" {
@@ -90,11 +89,11 @@ func poolTrouble(c ClusterStatus, p PoolStatus) string {
 	case p.Hold == "gone":
 		return "StatefulSet " + name + " is missing; run `quorate apply` to recreate it"
 	case p.Hold == "released":
-		return "the partition of StatefulSet " + name + " is released, so a pod template change restarts pods without quorum checks; " +
-			"pin it with `quorate release --undo " + c.Name + "`"
+		return "the rolling-update partition of StatefulSet " + name + " is released, so a pod template change restarts pods without " +
+			"quorum checks. Pin the partition with `quorate release --undo " + c.Name + "`"
 	case p.Hold == "updating", p.Hold == "not held":
-		return "the partition of StatefulSet " + name + " is not pinned, so a pod template change restarts pods; run `quorate apply` to " +
-			"pin it"
+		return "the rolling-update partition of StatefulSet " + name + " is not pinned, so a pod template change restarts pods without " +
+			"quorum checks. Run `quorate apply` to pin the partition"
 	}
 	return ""
 }

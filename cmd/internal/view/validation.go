@@ -58,8 +58,8 @@ func severity(s Style, severity regions.Severity) string {
 func promiseLine(t *regions.Topology, guaranteed *planner.Guarantee) string {
 	replicas, clusters := len(t.Replicas()), len(t.OrderedClusters())
 	steady, updating := survivalClaims(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
-	return fmt.Sprintf("%s in %s; in steady state %s %s; during a run it %s",
-		count(replicas, "replica", "replicas"), count(clusters, "cluster", "clusters"), t.Metadata.Name, steady, updating)
+	return fmt.Sprintf("%s in %s. In steady state %s %s; during a rollout it %s", count(replicas, "replica", "replicas"),
+		count(clusters, "cluster", "clusters"), t.Metadata.Name, steady, updating)
 }
 
 // ValidationJSON prints the problems as one document.

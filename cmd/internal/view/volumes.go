@@ -72,7 +72,7 @@ func NewVolumes(deployment string, observed []planner.Observation) Volumes {
 		}
 		if slices.Contains(o.State.NotLooked, regions.NotLookedVolumeList) {
 			out.Unchecked = append(out.Unchecked, Unchecked{
-				o.Cluster, "no permission to list PersistentVolumes, so a PV without a PVC is shown only if the state ConfigMap names it",
+				o.Cluster, "no permission to list PersistentVolumes, so retained PVs that have no PVC may be missing from this list",
 			})
 		}
 	}
@@ -100,7 +100,8 @@ func newVolume(cluster string, disk regions.KeptDisk) Volume {
 // AddRemoved adds the retained PVs of a removed cluster. unchecked says why the cluster was not read.
 func (v *Volumes) AddRemoved(cluster regions.RemovedCluster, disks []regions.KeptDisk, unchecked error) {
 	if unchecked != nil {
-		v.Unchecked = append(v.Unchecked, Unchecked{cluster.Name, "the cluster was removed and was not checked: " + unchecked.Error()})
+		v.Unchecked = append(v.Unchecked, Unchecked{cluster.Name, "retained volumes in this removed cluster were not checked: " +
+			unchecked.Error()})
 	}
 	kubectl := "kubectl --context " + planner.ShellWord(regions.InLine(cluster.Context))
 	for _, disk := range disks {

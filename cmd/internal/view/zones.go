@@ -149,16 +149,17 @@ func zone(w io.Writer, s Style, z ZoneChanges) {
 	for _, e := range z.Edited {
 		has := "current value: "
 		if e.Stays {
-			has = "it is left unchanged because its cluster could not be read; current value: "
+			has = "the record is left unchanged because its cluster could not be read. Current value: "
 		}
 		s.text(w, fmt.Sprintf("  %s %s was modified outside quorate; %s%s", s.paint(yellow, "!"),
 			strings.TrimSuffix(e.Name, "."), has, found(e.Found)), 6)
 	}
 	if n := len(z.Kept); n > 0 {
-		s.text(w, "  "+s.paint(faint, fmt.Sprintf("left unchanged, although they currently have no known pod: %s", some(z.Kept))), 4)
+		s.text(w, "  "+s.paint(faint, fmt.Sprintf("no pod is currently known for these DNS names, so their records are left unchanged: "+
+			"%s", some(z.Kept))), 4)
 	}
 	if z.Ownership > 0 {
-		s.text(w, "  "+s.paint(faint, "only the ownership record changes for "+count(z.Ownership, "name", "names")), 4)
+		s.text(w, "  "+s.paint(faint, "only the TXT ownership record changes for "+count(z.Ownership, "name", "names")), 4)
 	}
 	if z.Blind != "" {
 		s.text(w, "  "+s.paint(yellow, "note:")+" "+z.Blind, 8)
