@@ -78,8 +78,8 @@ func adoptCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.options.Zone, "zone", "", "DNS `zone` for the replicas' cross-cluster DNS names")
 	flags.StringArrayVar(&o.options.Authorities, "authority", nil, "authoritative DNS server for --zone, as `host:port`; required to "+
 		"run a plan, except in a sandbox")
-	flags.StringVar(&o.options.Model, "model", "", "quorum model of a database without a built-in profile: none, or `quorum-group` if "+
-		"all replicas vote in one group")
+	flags.StringVar(&o.options.Model, "model", "", "quorum model of a database without a built-in profile: `quorum-group` if all "+
+		"replicas vote in one group, or \"none\"")
 	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "take ownership of the fields of this field `manager`, in addition to those "+
 		"of kubectl and Helm (repeatable)")
 	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "`directory` in which to write topology.yaml and base/")
@@ -184,8 +184,8 @@ func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 				return nil
 			}
 			return failure.Unsafe(fmt.Errorf("cannot adopt the database: the plan would restart %d replicas, and adopt never restarts "+
-				"pods (nothing was changed); edit the files in %s to remove the differences shown above, or run `quorate apply -f %s` "+
-				"to roll out these changes", n, o.dir, file))
+				"pods (nothing was changed). Edit the files in %s to remove the differences shown above. To roll out the differences "+
+				"instead, run `quorate apply -f %s`", n, o.dir, file))
 		},
 	})
 	switch {

@@ -50,11 +50,12 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 		return func(flag string) bool { return slices.Contains(list, flag) }
 	}
 	if other := slices.DeleteFunc(slices.Clone(said), isIn(wanted)); len(other) > 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("cannot use %s with plan %s, which was saved without it", strings.Join(other,
-			" "), file)), "apply the plan with only the flags that it was saved with, or save a new plan: "+a.planAgain(file, said...))
+		return failure.Advise(failure.Invalid(fmt.Errorf("cannot use %s with plan %s: the plan was saved with different flags",
+			strings.Join(other,
+				" "), file)), "pass only the flags that the plan was saved with, or save a new plan: "+a.planAgain(file, said...))
 	}
 	if unsaid := slices.DeleteFunc(slices.Clone(wanted), isIn(said)); len(unsaid) > 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("plan %s was saved with %s; override flags must be repeated at apply time, so "+
+		return failure.Advise(failure.Invalid(fmt.Errorf("plan %s was saved with %s. Override flags must be repeated at apply time, so "+
 			"that a tampered plan file cannot set them (nothing was changed)", file, strings.Join(unsaid, " "))),
 			"to confirm the overrides, run: "+a.applyFile(file, all))
 	}

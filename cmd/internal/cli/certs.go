@@ -78,7 +78,7 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("create the output directory: %w", err)
+		return fmt.Errorf("cannot create the output directory: %w", err)
 	}
 	ca := filepath.Join(dir, "ca.crt") // first, since there may be the one of another deployment
 	if existing, err := os.ReadFile(ca); err == nil && string(existing) != string(trusted) {
@@ -109,7 +109,7 @@ func (a certsCmd) open(ctx context.Context) (*session.Clusters, error) {
 func (a certsCmd) openSecure(ctx context.Context) (*session.Clusters, error) {
 	w, err := a.session.Open(ctx)
 	if err == nil && !w.Topology.Secure() {
-		err = failure.Advise(failure.Invalid(fmt.Errorf("there are no certificates to check: spec.tls.mode in %s is %s", w.File,
+		err = failure.Advise(failure.Invalid(fmt.Errorf("there are no certificates to check: spec.tls.mode in %s is \"%s\"", w.File,
 			w.Topology.Spec.TLS.Mode)), "use -f to select the topology file of a database with TLS enabled")
 	}
 	return w, err
@@ -118,8 +118,8 @@ func (a certsCmd) openSecure(ctx context.Context) (*session.Clusters, error) {
 // issuesCertificates refuses deployments whose certificates others issue: they are not quorate's affair.
 func issuesCertificates(w *session.Clusters) error {
 	if !w.Topology.IssuesCertificates() {
-		return failure.Advise(failure.Invalid(fmt.Errorf("quorate does not issue the certificates for %s (spec.tls.mode is %s)", w.File,
-			w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
+		return failure.Advise(failure.Invalid(fmt.Errorf("quorate does not issue the certificates for %s (spec.tls.mode is \"%s\")",
+			w.File, w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
 	}
 	return nil
 }

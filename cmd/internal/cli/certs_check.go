@@ -60,11 +60,11 @@ func (a certsCmd) check(ctx context.Context) error {
 	err = errors.Join(err, unfit(w, wrong, urgent))
 	if unkept := session.CertificatesOf(w).Unkept(ctx); len(checked) > 0 && len(unkept) > 0 {
 		err = errors.Join(err, failure.Advise(fmt.Errorf("the CA private key is missing in %s", strings.Join(unkept, ", ")),
-			"run `quorate certs rotate` to copy the key from another cluster; if no cluster has the key, restore it from a backup, or "+
+			"run `quorate certs rotate` to copy the key from another cluster. If no cluster has the key, restore it from a backup, or "+
 				"replace the CA with `quorate certs rotate --ca`"))
 	}
 	if missed := issuing.Missed(w.Topology, observed); len(missed) > 0 {
-		err = errors.Join(err, failure.Advise(fmt.Errorf("certificates are missing that replicas need in order to restart: %s",
+		err = errors.Join(err, failure.Advise(fmt.Errorf("replicas cannot restart, because certificates are missing: %s",
 			strings.Join(missed, "; ")), "run `quorate apply`"))
 	}
 	if len(checked) == 0 {

@@ -39,7 +39,7 @@ func (a certsCmd) renew(ctx context.Context, how consent) error {
 		}
 		if !w.Topology.MountsCertificates() {
 			return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("quorate does not manage the replica certificates for %s "+
-				"(spec.tls.mode is %s)", w.File, w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
+				"(spec.tls.mode is \"%s\")", w.File, w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
 		}
 		return planned{w, observed, planner.BuildRenewal(w.Input(observed))}, nil
 	}})
@@ -77,7 +77,7 @@ func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
 	}
 	switch {
 	case !read.Topology.MountsCertificates():
-		return failure.Invalid(fmt.Errorf("quorate does not manage the replica certificates of deployment %s (spec.tls.mode is %s)",
+		return failure.Invalid(fmt.Errorf("quorate does not manage the replica certificates of deployment %s (spec.tls.mode is \"%s\")",
 			read.Topology.Metadata.Name, read.Topology.Spec.TLS.Mode))
 	case read.Topology.Spec.Base != "":
 		return needsBase(read.Topology, "quorate certs renew")
@@ -94,5 +94,6 @@ func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
 // needsBase refuses a topology with a base directory, since a ConfigMap cannot contain one.
 func needsBase(t *regions.Topology, command string) error {
 	return failure.Invalid(fmt.Errorf("cannot generate a CronJob: the topology uses the directory %s (spec.base), which cannot be "+
-		"stored in a ConfigMap; build your own image with the topology and that directory, and run `%s` in it", t.Spec.Base, command))
+		"stored in a ConfigMap. Build your own image that contains the topology file and %s, and run `%s` in that image", t.Spec.Base,
+		t.Spec.Base, command))
 }

@@ -80,11 +80,11 @@ func (o rotateOptions) next() (*certificates.CA, error) {
 	}
 	certificate, err := os.ReadFile(o.certificate)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("read the CA certificate: %w", err))
+		return nil, failure.Invalid(fmt.Errorf("cannot read the CA certificate: %w", err))
 	}
 	key, err := os.ReadFile(o.key)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("read the CA private key: %w", err))
+		return nil, failure.Invalid(fmt.Errorf("cannot read the CA private key: %w", err))
 	}
 	ca, err := certificates.ReadCA(certificate, key)
 	if err != nil {

@@ -55,7 +55,7 @@ func changeFlags(cmd *cobra.Command, c *consent) {
 	c.instead = "pass --auto-approve to skip the prompt, or --dry-run to only show the plan"
 	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "show the plan without changing anything")
 	cmd.Flags().BoolVar(&c.approved, "auto-approve", false, "skip the approval prompt")
-	cmd.Flags().String("notify-command", "", "`program` to run when user action is needed and on exit; for a webhook, set "+
+	cmd.Flags().String("notify-command", "", "notification `program` to run when quorate needs user action or exits; for a webhook, set "+
 		"QUORATE_NOTIFY_URL")
 	reportFlag(cmd)
 }
@@ -137,8 +137,8 @@ func (a *app) mayRun(ctx context.Context, c change, p planned) error {
 // approval prompts before a plan runs: for each excluded region, for each cluster under scale-in protection, and for the plan itself.
 func (a *app) approval(ctx context.Context, c change, plan *planner.Plan) error {
 	for _, region := range plan.Without {
-		view.Lines(a.err, a.narrationStyle(), fmt.Sprintf("Region %s will be excluded from the deployment lock. Another run that can "+
-			"reach only that region could change the deployment there at the same time.", region))
+		view.Lines(a.err, a.narrationStyle(), fmt.Sprintf("Region %s will be excluded from the deployment lock. Another quorate process "+
+			"that can reach only %s could change the database in that region at the same time.", region, region))
 		if err := a.askFor(ctx, fmt.Sprintf("To continue without region %s, type its name: ", region), region); err != nil {
 			return err
 		}

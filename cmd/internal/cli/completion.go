@@ -28,7 +28,7 @@ func completionCommand(a *app) *cobra.Command {
 		Args:      oneShell,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := completionScript(cmd.Root(), args[0], a.out); err != nil {
-				return fmt.Errorf("print the completion script for %s: %w", args[0], err)
+				return fmt.Errorf("cannot print the completion script for %s: %w", args[0], err)
 			}
 			return nil
 		},

@@ -125,7 +125,8 @@ func shared(states []regions.ClusterState) []regions.ClusterState {
 		nameServer.Credentials = slices.Clone(nameServer.Credentials)
 		for j, c := range nameServer.Credentials {
 			if c.Due == "" && c.Own == "" && !c.Extra {
-				nameServer.Credentials[j].Due = "its token belongs to the ServiceAccount shared by all clusters"
+				nameServer.Credentials[j].Due = "the token belongs to a ServiceAccount shared by all clusters, instead of a per-cluster " +
+					"ServiceAccount"
 			}
 		}
 		out[i].Authority = &nameServer

@@ -71,7 +71,7 @@ func (a recordsCmd) dnsRecords(ctx context.Context) error {
 		view.Records(&text, a.style(), w.Topology.Spec.DNS.Zone, records, unread(observed))
 	}
 	if _, writeErr := a.out.Write(text.Bytes()); err == nil && writeErr != nil {
-		err = fmt.Errorf("print the records: %w", writeErr)
+		err = fmt.Errorf("cannot print the DNS records: %w", writeErr)
 	}
 	return cmp.Or(err, session.Silence(observed))
 }

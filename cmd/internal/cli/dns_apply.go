@@ -22,7 +22,7 @@ func dnsApplyCommand(a *app) *cobra.Command {
 	var o dns.Options
 	cmd := &cobra.Command{
 		Use:   "apply",
-		Short: "Update the records on your own DNS servers once",
+		Short: "Update the DNS records on your own DNS servers, then exit",
 		Long: "Update the zones on your own DNS servers (RFC 2136) to match the running pods.\n\n" +
 			"The command shows the same changes as `quorate dns plan`, prompts for approval, and applies them. Without a terminal, pass " +
 			"--auto-approve. After approval it plans again; if the changes differ from those you approved, it writes nothing and exits " +
@@ -135,8 +135,8 @@ func (p *publication) obstructed() error {
 		return nil
 	case 1:
 		return failure.Advise(errors.New("1 DNS name cannot be published; see the conflict above"),
-			"remove the conflicting records, or pass --overwrite NAME to replace them")
+			"remove the conflicting DNS records, or pass --overwrite NAME to replace them")
 	}
 	return failure.Advise(fmt.Errorf("%d DNS names cannot be published; see the conflicts above", n),
-		"remove the conflicting records, or pass --overwrite NAME for each DNS name to replace them")
+		"remove the conflicting DNS records, or replace them by passing --overwrite NAME for each DNS name")
 }

@@ -84,15 +84,15 @@ func (o inClusterOptions) check(t *regions.Topology, log *slog.Logger) error {
 				watched = true
 				continue
 			}
-			errs = append(errs, fmt.Errorf("cluster %s: the governing Service of pool %s is not set: pass --service %s=SERVICE", c.Name,
-				pool.Name, pool.Name))
+			errs = append(errs, fmt.Errorf("cluster %s: no headless Service is specified for the StatefulSet of pool \"%s\". Pass "+
+				"--service %s=SERVICE", c.Name, pool.Name, pool.Name))
 		}
 	}
 	if !watched {
 		return errors.Join(errs...)
 	}
 	for _, err := range errs {
-		log.Warn("cannot watch the pods of a pool; queries for their DNS names return SERVFAIL", "error", err)
+		log.Warn("cannot watch the pods of a StatefulSet; queries for their DNS names return SERVFAIL", "error", err)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (a serveCmd) dnsManifests(ctx context.Context, cluster string) error {
 	for i, overlay := range overlays {
 		yaml, err := build.Build(d.Rendering.Files, overlay.NameServerDir())
 		if err != nil {
-			return fmt.Errorf("build the DNS server manifests for cluster %s: %w", overlay.Cluster, err)
+			return fmt.Errorf("cannot build the DNS server manifests for cluster %s: %w", overlay.Cluster, err)
 		}
 		if i > 0 {
 			out.WriteString("---\n")
@@ -45,7 +45,7 @@ func (a serveCmd) dnsManifests(ctx context.Context, cluster string) error {
 		fmt.Fprintf(&out, "# cluster %s\n%s", overlay.Cluster, yaml)
 	}
 	if _, err := a.files.Write(out.Bytes()); err != nil {
-		return fmt.Errorf("print the manifests: %w", err)
+		return fmt.Errorf("cannot print the manifests: %w", err)
 	}
 	return nil
 }

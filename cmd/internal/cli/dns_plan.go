@@ -28,7 +28,7 @@ func dnsPlanCommand(a *app) *cobra.Command {
 	var o dns.Options
 	cmd := &cobra.Command{
 		Use:   "plan",
-		Short: "Show pending record changes on your own DNS servers",
+		Short: "Show pending DNS record changes on your own DNS servers",
 		Long: "Show the changes that `quorate dns apply` would make on your own DNS servers.\n\n" +
 			"The command reads the clusters and the zones of every rfc2136 publisher in the topology. It lists the records to create, " +
 			"update and delete, the DNS names that cannot be published, and the records modified outside quorate. It changes nothing.\n" +
@@ -47,9 +47,10 @@ func dnsPlanCommand(a *app) *cobra.Command {
 func zoneFlags(cmd *cobra.Command, o *dns.Options) {
 	cmd.Flags().BoolVar(&o.LiftDeleteCap, "allow-deletes", false, fmt.Sprintf("allow deleting more than %d%% of a cluster's DNS names",
 		dns.DeleteCapPercent))
-	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite records at this DNS `name` that quorate does not own (repeatable)")
-	cmd.Flags().StringArrayVar(&o.Forget, "prune", nil, "delete the records of a region, cluster, pool or DNS zone with this `name` "+
-		"that is no longer in the topology (repeatable)")
+	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite the DNS records at this `name`, even if quorate does not own "+
+		"them (repeatable)")
+	cmd.Flags().StringArrayVar(&o.Forget, "prune", nil, "delete the DNS records of `name`: a region, cluster, pool or DNS zone that was "+
+		"removed from the topology (repeatable)")
 }
 
 // publication is what would change in the zones, together with what it was made from.
@@ -102,9 +103,9 @@ func checkForgotten(t *regions.Topology, places []string) error {
 	has := append(dns.WantedOf(t, nil, nil, nil).Places, dns.Canonical(t.Spec.DNS.Zone))
 	for _, place := range places {
 		if slices.Contains(has, place) || slices.Contains(has, dns.Canonical(place)) {
-			return failure.Advise(failure.Invalid(fmt.Errorf("--prune %s: cannot delete its DNS records, because it is still in the "+
-				"topology", place)),
-				"remove it from the topology first, or omit --prune")
+			return failure.Advise(failure.Invalid(fmt.Errorf("--prune %s: cannot delete the DNS records, because %s is still in the "+
+				"topology", place, place)),
+				"remove the region, cluster, pool or DNS zone from the topology first, or omit --prune")
 		}
 	}
 	return nil
@@ -177,7 +178,7 @@ func (a *app) readyToPublish(ctx context.Context, attempts int) (*session.Cluste
 	if len(targets) == 0 {
 		return nil, nil, failure.Advise(
 			failure.Invalid(fmt.Errorf("%s does not configure a DNS server to update (no rfc2136 publisher)", w.File)),
-			"set spec.dns.publish: [{rfc2136: {…}}]; if you have no DNS server of your own, use `quorate dns serve` instead")
+			"add an rfc2136 entry to spec.dns.publish. If you have no DNS server of your own, use `quorate dns serve` instead")
 	}
 	return w, targets, nil
 }
@@ -250,7 +251,7 @@ func (p *publication) trouble() error {
 		return failure.Advise(failure.Unsafe(shown{
 			errors.Join(append(refused, failed...)...), "refusing to delete DNS records: too many names would be deleted at once; see " +
 				"the zones above",
-		}), "check that you are using the correct topology file and clusters; if so, pass --allow-deletes")
+		}), "check that you are using the correct topology file and clusters. If the deletions are intended, pass --allow-deletes")
 	}
 	if len(failed) > 0 {
 		return failure.Advise(shown{

@@ -52,7 +52,8 @@ func serveCommand(a *app) *cobra.Command {
 	flags.StringVar(&in.credentials, "credentials", regions.CredentialsDir,
 		"with --in-cluster: `directory` with the credentials for the other clusters; may be empty at startup")
 	flags.StringVar(&in.health, "health", "", "`host:port` on which to serve /livez, /readyz and /metrics (default: disabled)")
-	flags.StringToStringVar(&in.services, "service", nil, "with --in-cluster: governing Service of each pool, as `pool=service`")
+	flags.StringToStringVar(&in.services, "service", nil, "with --in-cluster: headless Service of each pool's StatefulSet, as "+
+		"`pool=service`")
 	in.standing.flags(flags)
 	flags.BoolVar(&o.manifests, "manifests", false, "print the manifests of the in-cluster DNS server and exit")
 	flags.StringVar(&o.cluster, "cluster", "", "with --manifests: print only the manifests for this `cluster` (default: all)")

@@ -63,7 +63,8 @@ func stubCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.flavour, "flavour", "", "type of cluster DNS: "+flavourNames()+" (default: detected from the ConfigMaps)")
 	flags.StringSliceVar(&o.clusters, "cluster", nil, "only process this `cluster` (repeatable; default: all)")
 	flags.StringSliceVar(&o.to, "to", nil, "`IP[:PORT]` of a DNS server to forward the zone's queries to (repeatable)")
-	flags.BoolVar(&o.chain, "chain", false, "forward each cluster's names to that cluster's DNS, instead of to a DNS server")
+	flags.BoolVar(&o.chain, "chain", false, "forward queries for each cluster's replicas directly to that cluster's CoreDNS, without a "+
+		"separate DNS server")
 	flags.StringArrayVar(&o.addresses, "dns-address", nil, "with --chain: address at which other clusters reach a cluster's DNS, as "+
 		"`CLUSTER=IP[:PORT]` (one per cluster)")
 	flags.StringVar(&o.corefile, "corefile", "", "add the entry to this Corefile or ConfigMap manifest `file` and print the result; no "+
@@ -112,8 +113,9 @@ func (o stubOptions) validate(inTerminal bool) error {
 		},
 		{o.values != "" && flavour != stub.EKS, "--values applies only to the EKS add-on", "remove --flavour"},
 		{
-			offline && o.values == "" && flavour != stub.Corefile, "--corefile prints a Corefile, but the selected --flavour is not " +
-				"configured through a plain Corefile", "remove --flavour; for the EKS add-on pass --values as well",
+			offline && o.values == "" && flavour != stub.Corefile, "--corefile cannot be used with this --flavour, because that type of " +
+				"cluster DNS is not configured through a plain Corefile", "remove --flavour. For the EKS add-on, pass --values together " +
+				"with --corefile",
 		},
 		{
 			o.apply && !o.approved && !inTerminal, "dns stub requires approval, but standard input is not a terminal",

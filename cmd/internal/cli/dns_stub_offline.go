@@ -44,8 +44,8 @@ func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 	}
 	notes := edit.Notes
 	if o.chain && !o.remove {
-		notes = append(notes, "the seed DNS names point to the replicas that a new installation would use, because the recorded "+
-			"assignment is not read offline")
+		notes = append(notes, "the seed DNS names (join addresses) in this output assume a new installation. A running database may use "+
+			"other replicas as seeds, which cannot be checked offline")
 	}
 	for _, note := range notes {
 		fmt.Fprintf(a.err, "note: %s\n", note)
@@ -55,7 +55,7 @@ func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 			"fix the problem in the file, then re-run the command")
 	}
 	if _, err := fmt.Fprint(a.files, edit.After); err != nil {
-		return fmt.Errorf("print the result: %w", err)
+		return fmt.Errorf("cannot print the result: %w", err)
 	}
 	return nil
 }

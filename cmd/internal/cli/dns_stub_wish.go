@@ -64,11 +64,11 @@ func stubEntries(d *session.Deployment, wish clusterdns.Wish, slots []regions.Re
 		case err == nil:
 			out[name] = entry
 		case wish.Chain:
-			return nil, failure.Advise(failure.Invalid(err), "pass --dns-address CLUSTER=IP for each cluster, with the address at which "+
-				"other clusters reach its DNS")
+			return nil, failure.Advise(failure.Invalid(err), "pass --dns-address CLUSTER=IP for each cluster. IP is the address at "+
+				"which other clusters reach that cluster's CoreDNS")
 		default:
-			return nil, failure.Advise(failure.Invalid(err), "specify the DNS server with --to IP or in spec.dns.authorities, or use "+
-				"--chain, which needs no DNS server")
+			return nil, failure.Advise(failure.Invalid(err), "specify the DNS server with --to IP or in spec.dns.authorities. If you "+
+				"have no DNS server, use --chain")
 		}
 	}
 	return out, nil

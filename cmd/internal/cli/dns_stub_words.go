@@ -93,7 +93,7 @@ func (s stubParts) show(a *app, o stubOptions) error {
 // written says when the cluster's DNS uses what was written.
 func written(p *clusterdns.Part) string {
 	if p.Edit.Restart {
-		return fmt.Sprintf("%s: updated %s; restart the CoreDNS pods to load the change, because the reload plugin is not enabled\n",
+		return fmt.Sprintf("%s: updated %s; restart the CoreDNS pods to load the change (the reload plugin is not enabled)\n",
 			p.Cluster, p.Config)
 	}
 	return fmt.Sprintf("%s: updated %s; the cluster DNS loads the change within about two minutes\n", p.Cluster, p.Config)
@@ -126,11 +126,11 @@ func (s stubParts) others() string {
 	writable := func(p stub.Part) bool { return p.Changes() && !p.ByAddOn() }
 	var out strings.Builder
 	if names := s.named(func(p stub.Part) bool { return writable(p) && !slices.Contains(byAddOn, p.Cluster) }); len(names) > 0 {
-		out.WriteString("; update the other clusters separately with --apply --cluster " + strings.Join(names, " --cluster "))
+		out.WriteString(". Update the other clusters separately with --apply --cluster " + strings.Join(names, " --cluster "))
 	}
 	for _, p := range s.parts {
 		if writable(p.Part) && slices.Contains(byAddOn, p.Cluster) {
-			fmt.Fprintf(&out, "; update the node-local DNS cache separately with --apply --cluster %s --config-map %s", p.Cluster,
+			fmt.Fprintf(&out, ". Update the node-local DNS cache separately with --apply --cluster %s --config-map %s", p.Cluster,
 				p.Config.Name)
 		}
 	}
@@ -197,9 +197,9 @@ func carried(f stub.Flavour) carriedWords {
 		return carriedWords{
 			"the EKS add-on manages the Corefile and would revert this change",
 			"add the entry to the add-on's configuration values: pass the output of `quorate dns stub --values FILE` to `aws eks " +
-				"update-addon --configuration-values`; if CoreDNS was not installed as an EKS add-on, pass --flavour corefile",
-			"set the EKS add-on's configuration values with `aws eks update-addon --configuration-values`; if the add-on already has " +
-				"values, merge the entry into them with --values FILE --corefile FILE",
+				"update-addon --configuration-values`. If CoreDNS was not installed as an EKS add-on, pass --flavour corefile",
+			"set the EKS add-on's configuration values with `aws eks update-addon --configuration-values`. To merge the entry into " +
+				"existing values, run `quorate dns stub` with --values FILE --corefile FILE",
 		}
 	}
 }

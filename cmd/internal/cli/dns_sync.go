@@ -37,7 +37,7 @@ func dnsSyncCommand(a *app) *cobra.Command {
 	var o syncOptions
 	cmd := &cobra.Command{
 		Use:   "sync",
-		Short: "Continuously update the records on your own DNS servers",
+		Short: "Continuously update the DNS records on your own DNS servers",
 		Long: "Keep the zones on your own DNS servers (RFC 2136) up to date, until interrupted.\n\n" +
 			"sync watches every cluster and writes each change to the zones of every rfc2136 publisher, in under a second. It also " +
 			"re-reads the zones every five minutes. If a cluster is unreachable, its records are left unchanged. A DNS server that is " +
@@ -49,7 +49,8 @@ func dnsSyncCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsSync(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&o.alone, "no-lease", false, "disable leader election, for a single instance or an external standby")
+	flags.BoolVar(&o.alone, "no-lease", false, "disable leader election; use this if you run only one instance, or manage failover "+
+		"yourself")
 	flags.StringVar(&o.home, "lease-cluster", "", "`cluster` that holds the leader election Lease (default: the first in rollout order)")
 	flags.StringVar(&o.health, "health", "", "`host:port` on which to serve /livez, /readyz and /metrics (default: disabled)")
 	zoneFlags(cmd, &o.zones)
@@ -174,10 +175,10 @@ func turnText(turn sync.Turn, home, lease, leader, writes string) string {
 	case sync.StandsBy:
 		return "standing by: " + regions.InLine(leader) + " is the leader and holds " + lease
 	case sync.HomeLost:
-		return "Lease cluster " + home + " is unreachable: writing DNS records without leader election until it recovers; concurrent " +
-			"writers are safe\n" + writes
+		return "cluster " + home + ", which holds the Lease, is unreachable: writing DNS records without leader election until the " +
+			"cluster recovers (concurrent writers are safe)\n" + writes
 	case sync.HomeBack:
-		return "Lease cluster " + home + " is reachable again: resuming leader election"
+		return "cluster " + home + ", which holds the Lease, is reachable again: resuming leader election"
 	}
 	return string(turn)
 }

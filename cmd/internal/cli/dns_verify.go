@@ -50,7 +50,8 @@ func verifyCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().StringArrayVar(&o.resolvers, "resolver", nil, "also query the resolver at `host:port` (repeatable)")
 	cmd.Flags().BoolVar(&o.fromClusters, "from-clusters", false, "also resolve the names from one replica in each cluster")
-	cmd.Flags().BoolVar(&o.addresses, "addresses", false, "check only address records; chained stub domains have no SRV or PTR records")
+	cmd.Flags().BoolVar(&o.addresses, "addresses", false, "check only A and AAAA records; use this with quorate dns stub --chain, which "+
+		"serves no SRV or PTR records")
 	cmd.Flags().DurationVar(&o.wait, "wait", 0, "retry queries with incorrect answers for up to this long")
 	return cmd
 }
@@ -146,12 +147,11 @@ func mendHoles(doc matrix.Document, updated bool) string {
 	case len(doc.Holes) > 0:
 		next = append(next, "run `quorate dns records` to see the expected records, and `quorate status` to see the pods")
 	case dead > 0:
-		next = append(next, "check that the DNS servers and replicas listed above are running and reachable from this machine, then "+
-			"re-run the command")
+		next = append(next, "check that the DNS servers and replicas listed above are running and reachable from this machine")
 	}
 	if bare > 0 {
-		next = append(next, "omit --from-clusters, because the replica images have neither getent nor nslookup; to check that pods can "+
-			"reach the DNS servers, run `quorate preflight --probe-image IMAGE`")
+		next = append(next, "omit --from-clusters: the database image has neither getent nor nslookup. To test DNS from a temporary pod "+
+			"instead, run `quorate preflight --probe-image IMAGE`")
 	}
-	return strings.Join(next, "; ")
+	return strings.Join(next, ". Also ")
 }

@@ -113,8 +113,8 @@ func (o *drillOptions) flags(cmd *cobra.Command) {
 		"(required)")
 	flags.DurationVar(&o.lasts, "duration", 5*time.Minute, "how long the failure lasts; ignored for replica-loss")
 	flags.DurationVar(&o.watch, "observe", time.Minute, "how long to probe before the failure and after recovery")
-	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "time after the failure starts within which all probes must "+
-		"succeed again")
+	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "recovery time objective (RTO): maximum time from the start of the "+
+		"failure until all probes succeed again")
 	flags.StringArrayVar(&o.asks, "probe", nil, "also probe this `address` from this machine: http://…, https://…, tcp://host:port, "+
 		"dns://server/name or exec:command; pod:command runs in one replica of each unaffected region (repeatable)")
 	flags.IntVar(&o.most, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
@@ -203,15 +203,15 @@ func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.P
 		probes = append(probes, more...)
 	}
 	if o.writes && !w.Database().Audits() {
-		problems = multierror.Append(problems, errors.New("--write is not supported: profile "+w.Topology.Spec.Profile+
-			" does not define a test write"))
+		problems = multierror.Append(problems, errors.New("--write is not supported: profile \""+w.Topology.Spec.Profile+
+			"\" does not define a test write"))
 	}
 	if err := problems.ErrorOrNil(); err != nil {
 		return nil, err
 	}
 	if len(probes) == 0 {
-		return nil, errors.New("cannot measure downtime: profile " + w.Topology.Spec.Profile + " does not define a database probe; " +
-			"specify an address with --probe")
+		return nil, errors.New("cannot measure downtime: profile \"" + w.Topology.Spec.Profile + "\" does not define a database probe. " +
+			"Specify an address to probe with --probe")
 	}
 	return probes, nil
 }

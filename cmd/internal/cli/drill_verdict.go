@@ -37,7 +37,7 @@ func (a drillCmd) judge(
 		return failed
 	}
 	if verdict != drill.Passed {
-		return failure.Advise(failedDrill{verdict}, "review the downtime of each probe above; to simulate the failure with other "+
+		return failure.Advise(failedDrill{verdict}, "review the downtime of each probe above. To simulate the failure with other "+
 			"replica layouts, use `quorate rehearse --lose`")
 	}
 	return nil

@@ -18,29 +18,29 @@ import (
 func replaceFile(path string, before, after []byte) error {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
-		return fmt.Errorf("resolve the path %s: %w", path, err)
+		return fmt.Errorf("cannot resolve the path %s: %w", path, err)
 	}
 	info, err := os.Stat(target)
 	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	pending, err := atomicfile.Prepare(target, after, func(f *os.File) error {
 		keepOwner(f, info)
 		return f.Chmod(info.Mode().Perm())
 	})
 	if err != nil {
-		return fmt.Errorf("write %s (the file was not changed): %w", path, err)
+		return fmt.Errorf("cannot write %s (the file was not changed): %w", path, err)
 	}
 	defer pending.Discard() // after Replace there is nothing left to discard
 	now, err := os.ReadFile(target)
 	switch {
 	case err != nil:
-		return fmt.Errorf("re-read %s (the file was not changed): %w", path, err)
+		return fmt.Errorf("cannot re-read %s (the file was not changed): %w", path, err)
 	case !bytes.Equal(now, before):
 		return failure.Invalid(fmt.Errorf("%s was modified after quorate read it: review the file, then re-run the command", path))
 	}
 	if err := pending.Replace(target); err != nil {
-		return fmt.Errorf("write %s (the file was not changed): %w", path, err)
+		return fmt.Errorf("cannot write %s (the file was not changed): %w", path, err)
 	}
 	return atomicfile.SyncDir(filepath.Dir(target))
 }
@@ -52,14 +52,14 @@ func createFile(path string, data []byte) error { return createFileAs(path, data
 func createFileAs(path string, data []byte, mode fs.FileMode) error {
 	pending, err := atomicfile.Prepare(path, data, func(f *os.File) error { return f.Chmod(mode) })
 	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	err = pending.Create(path)
 	if errors.Is(err, fs.ErrExist) {
 		return existingFile(path)
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return atomicfile.SyncDir(filepath.Dir(path))
 }

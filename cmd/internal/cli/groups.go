@@ -67,10 +67,10 @@ func guessedCommands() map[string]string {
 		"drain":     evacuate + "; to drain a node, use `kubectl drain`",
 		"decommission": "to decommission replicas, scale down with `quorate scale CLUSTER=N`; to replace a failed replica, run " +
 			"`quorate replace CLUSTER/POD`",
-		"backup": "quorate does not take backups: use the database's own tools, for example through `quorate sql`; to require a " +
-			"recent backup before a rollout, set spec.rollout.requireBackup",
-		"restore": "to restore an evacuated region, run `quorate region restore REGION`; to revert a change, run `quorate rollback`; " +
-			"to restore a backup, use the database's own tools",
+		"backup": "quorate does not take backups: use the database's own tools, for example through `quorate sql`. To require a recent " +
+			"backup before a rollout, set spec.rollout.requireBackup",
+		"restore": "to restore an evacuated region, run `quorate region restore REGION`. To revert a change, run `quorate rollback`. To " +
+			"restore a backup, use the database's own tools",
 		"logs": "to show past runs, use `quorate history`; for the logs of a replica, use `kubectl logs`",
 		"rollout": "to roll out a change, run `quorate apply`; to manage a rollout, use `quorate status`, `quorate history`, " +
 			"`quorate pause`, `quorate resume` or `quorate rollback`",

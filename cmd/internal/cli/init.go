@@ -66,7 +66,7 @@ func initCommand(a *app) *cobra.Command {
 	flags.StringVar(&f.Image, "image", "", "database container `image`, with a tag or digest")
 	flags.StringVar(&f.Issuer, "issuer", "", "`name` of the cert-manager ClusterIssuer to use in every cluster (default: quorate issues "+
 		"the certificates)")
-	flags.StringVar(&f.Base, "base", "./base", "kustomize `directory` with your own manifests, for the generic profile")
+	flags.StringVar(&f.Base, "base", "./base", "kustomize `directory` with your own manifests, for --profile generic")
 	flags.IntVar(&f.Replicas, "replicas", 3, "number of replicas in each cluster")
 	flags.StringVar(&f.Size, "storage", "100Gi", "`size` of each replica's PVC")
 	flags.StringVar(&f.Class, "storage-class", "", "StorageClass `name` (default: one that exists in every cluster)")
@@ -92,8 +92,8 @@ func (a initCmd) init(ctx context.Context, f initFlags) error {
 			regions.ProfileNames())))
 	}
 	if f.Issuer != "" && f.Profile == "generic" {
-		return failure.Invalid(errors.New("--issuer is not supported with the generic profile, which does not define the replicas' " +
-			"certificates"))
+		return failure.Invalid(errors.New("--issuer is not supported with --profile generic, because that profile does not configure " +
+			"TLS certificates for the replicas"))
 	}
 	contexts, err := a.session.Contexts(f.contexts)
 	if err != nil {
@@ -111,7 +111,7 @@ func (a initCmd) init(ctx context.Context, f initFlags) error {
 	}
 	proposal := discover.Propose(f.Choices, facts, silent)
 	if len(facts) == 0 {
-		return failure.Silent(fmt.Errorf("cannot read the cluster of any kubeconfig context (%s); no file was written",
+		return failure.Silent(fmt.Errorf("cannot read any cluster in the kubeconfig (contexts: %s); no file was written",
 			strings.Join(contexts, ", ")))
 	}
 	if len(proposal.Clusters) == 0 {

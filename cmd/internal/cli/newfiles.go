@@ -29,8 +29,8 @@ func writeNew(dir string, files map[string][]byte) error {
 		case err != nil:
 			problems = multierror.Append(problems, err)
 		case !bytes.Equal(there, files[name]):
-			problems = multierror.Append(problems, fmt.Errorf("%s already exists and differs from the running database: move it, or "+
-				"choose another --output-dir; to roll out the existing file instead, run `quorate apply -f %s`", path,
+			problems = multierror.Append(problems, fmt.Errorf("%s already exists and differs from the running database. Move the file, "+
+				"or choose another --output-dir. To roll out the existing file instead, run `quorate apply -f %s`", path,
 				filepath.Join(dir, "topology.yaml")))
 		}
 	}
@@ -41,7 +41,7 @@ func writeNew(dir string, files map[string][]byte) error {
 	for _, name := range missing {
 		path := filepath.Join(dir, filepath.FromSlash(name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return fmt.Errorf("create the directory for %s: %w", path, err)
+			return fmt.Errorf("cannot create the directory for %s: %w", path, err)
 		}
 		if err := writeFile(path, files[name]); err != nil {
 			return err
@@ -54,11 +54,11 @@ func writeNew(dir string, files map[string][]byte) error {
 func writeFile(path string, data []byte) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	_, err = file.Write(data)
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", path, errors.Join(err, os.Remove(path)))
+		return fmt.Errorf("cannot write %s: %w", path, errors.Join(err, os.Remove(path)))
 	}
 	return nil
 }
@@ -72,8 +72,8 @@ func strangers(base string, files map[string][]byte) []error {
 		}
 		relative, err := filepath.Rel(filepath.Dir(base), path)
 		if _, ours := files[filepath.ToSlash(relative)]; !ours && strings.HasSuffix(path, ".yaml") {
-			errs = append(errs, fmt.Errorf("%s already exists and is not part of the running database: move it, or choose another "+
-				"--output-dir", path))
+			errs = append(errs, fmt.Errorf("%s already exists and is not part of the running database's manifests: move the file, or "+
+				"choose another --output-dir", path))
 		}
 		return err
 	})

@@ -50,9 +50,8 @@ func nextByKind(err error) string {
 	case errors.Is(err, errNotApproved):
 		return "to proceed, re-run the command and confirm at the prompt, or pass --auto-approve"
 	case is[*kube.Held](err):
-		return "wait for the other run to finish, then re-run the command; `quorate status` shows who holds the lock. If the other run " +
-			"is only waiting for a maintenance window, an approval or `quorate resume`, it has no replica down and can be safely " +
-			"interrupted"
+		return "wait for the other run to finish, then re-run the command. `quorate status` shows who holds the lock. You can safely " +
+			"interrupt a run that is only waiting for a maintenance window, an approval or `quorate resume`"
 	case is[*kube.LeaseLost](err):
 		return "another run now holds the lock (see `quorate status`); wait for it to finish, then re-run the command"
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, context.Canceled):
@@ -61,7 +60,7 @@ func nextByKind(err error) string {
 		return "resolve the refusals listed above, then re-run the command"
 	case is[failure.UnreachableClusters](err), is[*kube.Unreachable](err):
 		return "check that each cluster listed above is reachable (`kubectl --context CONTEXT get --raw /readyz`) and that you have " +
-			"read access, then re-run the command"
+			"read access. Then re-run the command"
 	}
 	return nextForInput(err)
 }

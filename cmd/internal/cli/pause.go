@@ -16,9 +16,8 @@ import (
 type peopleCmd struct{ *app }
 
 // pauseAndRemovals explains what a pause does to a run that removes or replaces members.
-const pauseAndRemovals = "A run that removes or replaces members exits with code 14 and releases the lock. " +
-	"If the removal of the current\n" +
-	"member is already final, or its replacement has started, the run finishes that member first. To cancel a removal,\n" +
+const pauseAndRemovals = "A paused run that removes or replaces replicas exits with code 14 and releases the lock. It first finishes " +
+	"the\ncurrent replica, if that removal can no longer be cancelled or that replacement has started. To cancel a removal,\n" +
 	"restore the replica count or the cluster in the topology file and run `quorate apply`; this works while paused.\n" +
 	"Then run `quorate resume`."
 

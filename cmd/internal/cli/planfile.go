@@ -36,9 +36,9 @@ func readPlanFile(file string) ([]byte, error) {
 	info, err := os.Stat(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, &fs.PathError{Op: "read the saved plan", Path: file, Err: fs.ErrNotExist}
+		return nil, &fs.PathError{Op: "cannot read the saved plan", Path: file, Err: fs.ErrNotExist}
 	case err != nil:
-		return nil, fmt.Errorf("read the saved plan: %w", err)
+		return nil, fmt.Errorf("cannot read the saved plan: %w", err)
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("cannot read saved plan %s: %w", file, errNotRegular)
 	case info.Size() > planLimit:
@@ -46,7 +46,7 @@ func readPlanFile(file string) ([]byte, error) {
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("read the saved plan: %w", err)
+		return nil, fmt.Errorf("cannot read the saved plan: %w", err)
 	}
 	return data, nil
 }
@@ -58,11 +58,11 @@ func checkPlanName(file string) error {
 	case "":
 		return errors.New("-o requires a file name for the saved plan: specify one, or remove -o")
 	case "-":
-		return errors.New("a saved plan must be written to a file that only its owner can read, not to standard output: pass a file " +
+		return errors.New("cannot save a plan to standard output: a saved plan must be a file that only its owner can read. Pass a file " +
 			"name to -o, or print the plan with `quorate plan --output json`")
 	case "json", "text", "yaml", "wide":
-		return fmt.Errorf("for plan, -o sets the file in which to save the plan, not the output format: use `quorate plan --output "+
-			"json` to print JSON, or `-o ./%s` to save to a file with this name", file)
+		return fmt.Errorf("for `quorate plan`, -o sets the file in which to save the plan, not the output format. To print JSON, use "+
+			"`quorate plan --output json`. To save to a file named %s, use `-o ./%s`", file, file)
 	}
 	return nil
 }
@@ -74,11 +74,11 @@ func mayWritePlan(file string) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(filepath.Dir(file)); err != nil {
-			return failure.Invalid(fmt.Errorf("save the plan: %w", err))
+			return failure.Invalid(fmt.Errorf("cannot save the plan: %w", err))
 		}
 		return nil
 	case err != nil:
-		return failure.Invalid(fmt.Errorf("save the plan: %w", err))
+		return failure.Invalid(fmt.Errorf("cannot save the plan: %w", err))
 	case !info.Mode().IsRegular():
 		return failure.Invalid(fmt.Errorf("%s is not a regular file; choose another path with -o", file))
 	}
@@ -105,7 +105,7 @@ func writePlan(file string, saved *planner.Saved) error {
 		err = atomicfile.SyncDir(filepath.Dir(file))
 	}
 	if err != nil {
-		return fmt.Errorf("save the plan to %s: %w", file, err)
+		return fmt.Errorf("cannot save the plan to %s: %w", file, err)
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ func (a rbacCmd) rbac(ctx context.Context, o rbacOptions) error {
 		fmt.Fprintf(&out, "# cluster %s\n%s", c.Name, access.Manifest(mode, site, access.Needs(mode, site), subject))
 	}
 	if _, err := a.files.Write(out.Bytes()); err != nil {
-		return fmt.Errorf("print the RBAC manifests: %w", err)
+		return fmt.Errorf("cannot print the RBAC manifests: %w", err)
 	}
 	return nil
 }

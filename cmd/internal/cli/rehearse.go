@@ -48,7 +48,8 @@ func (o rehearseOptions) check(cmd *cobra.Command, args []string) error {
 func (o rehearseOptions) checkLoss(cmd *cobra.Command) error {
 	switch {
 	case cmd.Flags().Changed("lose") && o.lose == "":
-		return errors.New("--lose is empty: specify a region, an availability zone, a replica, or quorate")
+		return errors.New("--lose is empty: specify a region, an availability zone, a replica, or \"quorate\" (the machine that runs " +
+			"quorate)")
 	case o.lose != "" && o.everyLoss:
 		return errors.New("--lose and --every-loss cannot be used together")
 	case cmd.Flags().Changed("outage-duration") && o.lose == "" && !o.everyLoss:
@@ -104,8 +105,8 @@ func rehearseCommand(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&o.from, "from", "", "start from the state that this topology `FILE` describes")
 	cmd.Flags().StringVar(&o.replace, "replace", "", "simulate replacing replica `CLUSTER/POD` after it loses its volume")
 	cmd.Flags().DurationVar(&o.restart, "restart-time", 30*time.Second, "simulated time that a replica takes to restart")
-	cmd.Flags().StringArrayVar(&losses, "lose", nil, "simulate the failure `LOSS[@STEP]`: a region, a zone, a replica, its node, or "+
-		"quorate")
+	cmd.Flags().StringArrayVar(&losses, "lose", nil, "simulate the failure `LOSS[@STEP]`: a region, a zone, a replica, a replica's "+
+		"node, or \"quorate\" (the machine that runs quorate)")
 	cmd.Flags().BoolVar(&o.everyLoss, "every-loss", false, "simulate every failure at every step, and show the worst case of each")
 	cmd.Flags().DurationVar(&o.away, "outage-duration", 10*time.Minute, "simulated duration of a region, zone or node outage")
 	skipDataVolumeChecksFlag(cmd, a)
@@ -169,8 +170,9 @@ func modelled(plan *planner.Plan) *planner.Plan {
 // noteNameServer notes what the model hides: it answers the replicas' names itself.
 func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
 	if refusal, missing := planner.NoNameServer(topology); missing {
-		plan.Notes = append(plan.Notes, fmt.Sprintf("DNS is provided by the simulator (as in a sandbox); real clusters need a DNS "+
-			"server for the replicas' names, or the plan is refused (%s): %s", refusal.Code, refusal.Hint))
+		plan.Notes = append(plan.Notes, fmt.Sprintf("DNS is provided by the simulator (as in a sandbox). On real clusters this plan "+
+			"would be refused (%s), because no DNS server is configured for the replicas' names. To fix this, %s", refusal.Code,
+			refusal.Hint))
 	}
 }
 
@@ -182,7 +184,7 @@ func afterRehearsal(err error) error {
 	case !is[*rollout.Stopped](err):
 		return err
 	}
-	return failure.Advise(err, "fix the cause in the topology, or set --restart-time to your replicas' actual restart time, then re-run "+
+	return failure.Advise(err, "fix the cause in the topology, or set --restart-time to your replicas' actual restart time. Then re-run "+
 		"the command")
 }
 
@@ -192,6 +194,6 @@ func faults(model *fleet.Fleet) error {
 	if len(broken) == 0 {
 		return nil
 	}
-	return fmt.Errorf("quorate violated one of its safety rules in this simulation; do not apply this plan, and report the bug with "+
-		"your topology file: %s", strings.Join(broken, "; "))
+	return fmt.Errorf("quorate violated one of its safety rules in this simulation: %s. Do not apply this plan. Report this bug, and "+
+		"include your topology file", strings.Join(broken, "; "))
 }

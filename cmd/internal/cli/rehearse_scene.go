@@ -139,8 +139,8 @@ func (a rehearseCmd) savedScene(s *scene, d *session.Deployment, file string) er
 	}
 	all, err := a.withRemovedClusters(d, saved)
 	if err != nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("simulate the clusters that %s removes: %w", file, err)),
-			"start from a topology that still includes those clusters: quorate rehearse --from FILE")
+		return failure.Advise(failure.Invalid(fmt.Errorf("cannot simulate the clusters that %s removes: %w", file, err)),
+			"start from a topology that still includes the removed clusters: quorate rehearse --from FILE")
 	}
 	if before, installed := fleet.Former(saved, all); installed {
 		s.before = &before
@@ -165,8 +165,8 @@ func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.S
 	}
 	in.Desired = maps.Clone(wider.Desired)
 	maps.Copy(in.Desired, d.Desired) // the plan's changes refer to these
-	saved.Notes = append(saved.Notes, "the saved plan lacks part of the removed cluster's configuration, so the simulation uses the "+
-		"values of the smallest remaining cluster")
+	saved.Notes = append(saved.Notes, "the saved plan does not include all settings of the cluster being removed; the simulation copies "+
+		"the missing settings from the smallest remaining cluster")
 	return in, nil
 }
 
@@ -180,7 +180,7 @@ func bring(ctx context.Context, model *fleet.Fleet, in planner.Input, file strin
 		err = model.Bring(ctx, in, plan)
 	}
 	if err != nil {
-		return fmt.Errorf("simulate the starting state from %s: %w", file, errors.Join(err, faults(model)))
+		return fmt.Errorf("cannot simulate the starting state from %s: %w", file, errors.Join(err, faults(model)))
 	}
 	return nil
 }

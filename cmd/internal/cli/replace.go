@@ -45,11 +45,11 @@ func replaceCommand(a *app) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "replace every replica whose StorageClass or volume size differs from the topology")
-	cmd.Flags().StringVar(&declaredLost, "declare-lost", "", "declare the data of `CLUSTER/POD` lost, and replace it even without a "+
-		"quorum, if the database allows that; its PV is retained")
+	cmd.Flags().StringVar(&declaredLost, "declare-lost", "", "declare the data of `CLUSTER/POD` lost, and replace the replica even "+
+		"without a quorum (if the database supports this); the PV is retained")
 	cmd.MarkFlagsMutuallyExclusive("all", "declare-lost")
-	cmd.Flags().BoolVar(&a.wishes.SkipControllerChecks, "skip-controller-checks", false, "do not dry-run the new pod and PVC, for "+
-		"admission policies that admit only the StatefulSet controller")
+	cmd.Flags().BoolVar(&a.wishes.SkipControllerChecks, "skip-controller-checks", false, "skip the server-side dry run of the new pod "+
+		"and PVC; use this if an admission policy lets only the StatefulSet controller create them")
 	changeFlags(cmd, &how)
 	expectNodesFlag(cmd, a)
 	leaveClaimsFlag(cmd, a)
@@ -107,6 +107,6 @@ func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost str
 
 // leaveClaimsFlag is the flag of every command that may give up disks.
 func leaveClaimsFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "if a PV cannot be rebound to a kept-* PVC, leave its "+
-		"original PVC in place")
+	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "retain an old volume under its original PVC name if the PV "+
+		"cannot be rebound to a PVC named kept-*")
 }

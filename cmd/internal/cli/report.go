@@ -81,7 +81,7 @@ func (r reports) save() error {
 			err = replaceReport(file, text.Bytes())
 		}
 		if err != nil {
-			problems = multierror.Append(problems, fmt.Errorf("write the report %s: %w", file, err))
+			problems = multierror.Append(problems, fmt.Errorf("cannot write the report %s: %w", file, err))
 		}
 	}
 	return problems.ErrorOrNil()

@@ -66,15 +66,16 @@ func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way 
 		way.To.Started.UTC().Format(time.RFC3339))
 	plan := planner.Build(w.Input(observed))
 	for _, cluster := range w.LeftAlone {
-		plan.Notes = append(plan.Notes, "cluster "+cluster+" is in the rollback target but not in the current topology, and is left "+
-			"unchanged")
+		plan.Notes = append(plan.Notes, "cluster "+cluster+" is left unchanged: it is in the topology being restored, but not in the "+
+			"current topology file")
 	}
 	for _, l := range plan.Leavers {
-		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run being restored: also remove it from the topology file")
+		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run being restored: also remove "+l.Name+
+			" from the topology file")
 	}
 	if len(w.Resized) > 0 {
 		plan.Notes = append(plan.Notes, "the replica counts in the topology file differ from the rollback target, so the next apply "+
-			"would scale the database again; to update the file, run `quorate scale "+strings.Join(w.Resized, " ")+"`")
+			"would scale the database again. To update the file, run `quorate scale "+strings.Join(w.Resized, " ")+"`")
 	}
 	return planned{w, observed, plan}
 }
@@ -85,8 +86,8 @@ func (a *app) doubted(ctx context.Context, way regions.WayBack, approved bool) e
 	run := regions.InLine(way.To.ID)
 	if approved || !a.inTerminal {
 		return failure.Advise(failure.Unsafe(fmt.Errorf("cannot verify that the recorded run %s is authentic: %s", run, way.Doubt)),
-			"review the run with `quorate history "+run+" --topology`; if it is correct, run `quorate rollback --to "+run+
-				"` in a terminal, without --auto-approve")
+			"review the run's topology with `quorate history "+run+" --topology`. If the topology is correct, run `quorate rollback "+
+				"--to "+run+"` in a terminal, without --auto-approve")
 	}
 	fmt.Fprintf(a.err, "Cannot verify run %s (started %s by %s): %s. Review its topology with `quorate history %s --topology`.\n", run,
 		way.To.Started.UTC().Format(time.RFC3339), regions.InLine(way.To.Who), way.Doubt, run)
@@ -134,7 +135,7 @@ func (a *app) adviseWayOut(ctx context.Context, w *session.Clusters, stopped err
 	if err != nil || session.WayOut(ctx, a.session, w, observed) == nil {
 		return stopped
 	}
-	return failure.Advise(stopped, nextStep(stopped)+"; or revert the change with `quorate rollback`")
+	return failure.Advise(stopped, nextStep(stopped)+". To revert the change instead, run `quorate rollback`")
 }
 
 // noteWayOut does the same in a new plan.

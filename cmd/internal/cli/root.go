@@ -95,7 +95,7 @@ func (a *app) configure(cmd *cobra.Command) error {
 	a.settings.SetEnvKeyReplacer(strings.NewReplacer("-", "_"))
 	a.settings.AutomaticEnv()
 	if err := a.settings.BindPFlags(cmd.Flags()); err != nil {
-		return fmt.Errorf("bind flags of %s: %w", cmd.Name(), err)
+		return fmt.Errorf("cannot bind the flags of %s: %w", cmd.Name(), err)
 	}
 	if err := a.readSettings(cmd.Root().PersistentFlags()); err != nil {
 		return err

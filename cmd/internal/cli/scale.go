@@ -120,7 +120,7 @@ func (a scaleCmd) editReplicas(ctx context.Context, targets []string) (topologyE
 		return e, nil, failure.Invalid(err)
 	}
 	if e.after, err = edit.Apply(e.before, e.changes); err != nil {
-		return e, nil, failure.Invalid(fmt.Errorf("edit %s: %w (the file was not changed)", e.file, err))
+		return e, nil, failure.Invalid(fmt.Errorf("cannot edit %s: %w (the file was not changed)", e.file, err))
 	}
 	wanted, err := session.Parse(e.after, e.file)
 	switch {

@@ -21,7 +21,7 @@ func schemaCommand(a *app) *cobra.Command {
 		Args: noArguments,
 		RunE: func(*cobra.Command, []string) error {
 			if _, err := fmt.Fprint(a.out, schema.Topology()); err != nil {
-				return fmt.Errorf("print the schema: %w", err)
+				return fmt.Errorf("cannot print the schema: %w", err)
 			}
 			return nil
 		},

@@ -126,7 +126,7 @@ func (o sqlOptions) arguments(w *session.Clusters, words []string) ([]string, er
 	client := w.Profile.Client
 	switch {
 	case client == nil:
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("profile %s does not define a database client for deployment %s",
+		return nil, failure.Advise(failure.Invalid(fmt.Errorf("profile \"%s\" does not define a database client for deployment %s",
 			w.Profile.Name, w.Topology.Metadata.Name)), "run the client manually: "+byHand(w, o.cluster))
 	case o.states && client.Statement == "":
 		return nil, failure.Advise(failure.Invalid(errors.New("--execute is not supported by this database's client")),
@@ -170,7 +170,7 @@ func (a sqlCmd) attached(ctx context.Context, run func(context.Context, kube.Str
 	}
 	before, err := term.MakeRaw(int(file.Fd()))
 	if err != nil {
-		return 0, fmt.Errorf("attach the terminal to the client: %w", err)
+		return 0, fmt.Errorf("cannot attach the terminal to the client: %w", err)
 	}
 	defer func() { _ = term.Restore(int(file.Fd()), before) }() // nothing can be said if it fails: the terminal is gone
 	ctx, cancel := context.WithCancel(ctx)

@@ -100,7 +100,7 @@ func (a serveCmd) ownCluster(t *regions.Topology, name string, options kube.Opti
 	kubeconfig := a.settings.GetString("kubeconfig")
 	if kubeconfig == "" {
 		own, err := kube.InCluster(name, options)
-		return own, advise(err, "run the command in a pod in that cluster, or pass --kubeconfig")
+		return own, advise(err, "run the command in a pod of the cluster named by --in-cluster, or pass --kubeconfig")
 	}
 	c, _ := t.ClusterByName(name)
 	clusters, err := kube.Open(kubeconfig, map[string]string{name: c.Context}, options)

@@ -100,7 +100,7 @@ func (a probeCmd) reach(ctx context.Context, questions []string) error {
 	group.Wait()
 	for _, answer := range answers {
 		if _, err := a.out.Write([]byte(answer.Line())); err != nil {
-			return fmt.Errorf("print the results: %w", err)
+			return fmt.Errorf("cannot print the results: %w", err)
 		}
 	}
 	return nil

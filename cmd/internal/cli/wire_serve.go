@@ -35,8 +35,8 @@ type standingOptions struct {
 }
 
 func (o *standingOptions) flags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.state, "state", "", "save the last known records in this `file`, to serve them if a cluster is unreachable at "+
-		"startup (default: not saved)")
+	flags.StringVar(&o.state, "state", "", "`file` in which to cache DNS records, so that they can be served if a cluster is "+
+		"unreachable at startup (default: no cache)")
 	flags.StringSliceVar(&o.allow, "transfer-to", nil, "IP `address` or CIDR that is allowed to transfer the zone (repeatable; default: "+
 		"none)")
 	flags.StringSliceVar(&o.keys, "transfer-key", nil, "`file` with a TSIG key that authorises zone transfers, in tsig-keygen or keymgr "+
@@ -150,7 +150,7 @@ func notified(target serve.NotifyTarget, keys []serve.Key) error {
 func (o *standingOptions) configure(t *regions.Topology, log *slog.Logger, c *serve.Config) error {
 	profile, err := kustomize.ProfileOf(t)
 	if err != nil {
-		return failure.Invalid(fmt.Errorf("profile %s: %w", t.Spec.Profile, err))
+		return failure.Invalid(fmt.Errorf("profile \"%s\": %w", t.Spec.Profile, err))
 	}
 	c.Ports = nameservers.PortsOf(profile)
 	option, err := o.option(log)
@@ -185,7 +185,7 @@ func listen(ctx context.Context, server *serve.Server, zone, names, probes strin
 	if health != nil {
 		err = errors.Join(err, health.Close())
 	}
-	return "", nil, failure.Advise(fmt.Errorf("serve zone %s: %w", zone, err), next)
+	return "", nil, failure.Advise(fmt.Errorf("cannot serve zone %s: %w", zone, err), next)
 }
 
 // anyKnown makes a permanent name server outside of the clusters ready as soon as it can answer anything: answering for some

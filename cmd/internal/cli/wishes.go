@@ -39,13 +39,13 @@ func planFlags(cmd *cobra.Command, a *app) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&a.wishes.ForceManagers, "force-manager", nil, "overwrite conflicting fields owned by the field manager `NAME` "+
 		"(repeatable)")
-	flags.StringArrayVar(&a.wishes.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum, if too few "+
-		"other regions remain to acquire the lock (repeatable)")
+	flags.StringArrayVar(&a.wishes.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum; use this if "+
+		"too few regions are reachable to acquire the deployment lock (repeatable)")
 	flags.BoolVar(&a.wishes.Again, "reapply", false, "re-apply a change that was rolled back")
-	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "create a new CA if only the database's PVCs remain; every client then needs a new "+
-		"certificate")
-	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "restart `REPLICA` (such as use1/bank-2), whose PVC is being "+
-		"deleted, with an empty volume, and change nothing else")
+	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "create a new CA when the previous CA is lost and only the database's PVCs remain; "+
+		"every client then needs a new certificate")
+	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "restart `REPLICA` (such as use1/bank-2), whose PVC is Terminating, "+
+		"with an empty volume; no other change is applied")
 	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-expand", false, "restart replicas one at a time to expand volumes that do not "+
 		"support online expansion")
 	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "use the topology's storage size and StorageClass only for new PVCs; "+
@@ -61,14 +61,14 @@ func planFlags(cmd *cobra.Command, a *app) {
 
 // skipDataVolumeChecksFlag adds the flag to every command whose plan may change a pod template.
 func skipDataVolumeChecksFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.SkipDataVolumeChecks, "skip-data-volume-checks", false, "allow a data directory that moves or is not "+
-		"on a PVC; replicas may restart without their data")
+	cmd.Flags().BoolVar(&a.wishes.SkipDataVolumeChecks, "skip-data-volume-checks", false,
+		"proceed even if the data directory changes or is not on a PVC; replicas may restart without their data")
 }
 
 // allowRemovalFlag adds the flag to every command whose plan may remove replicas or clusters.
 func allowRemovalFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().StringArrayVar(&a.wishes.AllowRemoval, "allow-removal", nil, "under scale-in protection, allow removing `CLUSTER` or "+
-		"replicas from it (repeatable)")
+	cmd.Flags().StringArrayVar(&a.wishes.AllowRemoval, "allow-removal", nil, "override scale-in protection to remove `CLUSTER` or some "+
+		"of its replicas (repeatable)")
 }
 
 // gitOpsSuspendedFlag adds the flag to every command whose plan may recreate a StatefulSet.
@@ -80,14 +80,14 @@ func gitOpsSuspendedFlag(cmd *cobra.Command, a *app) {
 // rebuiltFlag adds the flag to every command that makes a plan to bring replicas back or to go on without them. No variable and
 // no settings file can set it: the person who looked at this cluster has to say so.
 func rebuiltFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().StringArrayVar(&a.wishes.rebuilt, "rebuilt", nil, "confirm that `CLUSTER` was rebuilt, so its context correctly points "+
-		"to a new, empty Kubernetes cluster (repeatable)")
+	cmd.Flags().StringArrayVar(&a.wishes.rebuilt, "rebuilt", nil, "confirm that `CLUSTER` was rebuilt, and that its kubeconfig context "+
+		"is meant to point to a new, empty cluster (repeatable)")
 }
 
 // expectNodesFlag adds the flag to every command that may restart replicas.
 func expectNodesFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.ExpectNodes, "expect-nodes", false, "restart replicas even if no current node can schedule them, "+
-		"because an autoscaler adds nodes on demand")
+	cmd.Flags().BoolVar(&a.wishes.ExpectNodes, "expect-nodes", false, "restart replicas even if no existing node can schedule them; use "+
+		"this if an autoscaler adds nodes on demand")
 }
 
 // checkWishes refuses flags that contradict one another or make no sense, and passes the disk on to plans.
