@@ -20,7 +20,8 @@ func (b *needs) destroy() {
 			b.add(why, false, p.group, p.resource, p.namespace, p.name, "get", "delete")
 		}
 	}
-	b.here("to annotate each StatefulSet with the run's lock epoch, and to delete it", apps, "statefulsets", "", "get", "patch", "delete")
+	b.here("to mark each StatefulSet as locked by the current run, and to delete the StatefulSet", apps, "statefulsets", "", "get",
+		"patch", "delete")
 	if b.site.Inside {
 		made := regions.PublisherObjects(b.site.Deployment, b.site.Namespace)
 		for _, other := range b.site.Others {
@@ -61,14 +62,14 @@ func (b *needs) forgotten() {
 	b.here("to delete the state ConfigMap", core, "configmaps", record, "delete")
 	b.memberList("delete")
 	b.here("to delete the deployment lock", coordination, "leases", record, "delete")
-	b.here("to delete the leader election Lease of quorate dns sync", coordination, "leases", regions.WriterName(b.site.Deployment),
+	b.here("to delete the leader election Lease of `quorate dns sync`", coordination, "leases", regions.WriterName(b.site.Deployment),
 		"get", "delete")
 	if b.site.Secure {
 		b.here("to delete the replicas' certificates", core, "secrets", certificates, "get", "delete")
 		b.here("to delete the replicas' public certificates", core, "configmaps", certificates, "delete")
 	}
 	for _, file := range b.site.CertificatesIssued {
-		const why = "to delete the certificates and private keys issued by cert-manager; without this permission they and their " +
+		const why = "to delete the certificates and private keys issued by cert-manager; without this permission their Secrets and " +
 			"namespace are kept"
 		b.add(why, true, core, "secrets", b.site.Namespace, regions.IssuedName(b.site.Deployment, file), "get", "delete")
 		b.add(why, true, core, "secrets", b.site.Namespace, regions.FilledName(b.site.Deployment, file), "get", "delete")

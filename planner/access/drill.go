@@ -25,7 +25,7 @@ func (b *needs) drill() {
 	}
 	b.here("to test that pod creation is blocked, and to have the pods recreated afterwards", core, "pods", "", "create")
 	b.here("to delete the pods that a drill targets", core, "pods", "", "get", "delete")
-	b.here("to annotate each StatefulSet with the run's lock epoch, and to make its controller recreate pods immediately", apps,
+	b.here("to mark each StatefulSet as locked by the current run, and to make its controller recreate pods immediately", apps,
 		"statefulsets", "", "get",
 		"patch")
 }

@@ -21,8 +21,8 @@ func (b *needs) secret() {
 // accounts adds what is created beside the overlay when a cluster gets its first token. The other rights of these accounts are
 // also granted by the overlay's own Role.
 func (b *needs) accounts() {
-	const why = "to give each other cluster's DNS server its own ServiceAccount, so that its credentials can be revoked separately; " +
-		"without this permission they share one ServiceAccount"
+	const why = "to create one ServiceAccount for each remote cluster's DNS server, so that credentials can be revoked per cluster; " +
+		"without this permission the DNS servers share one ServiceAccount"
 	made := regions.PublisherObjects(b.site.Deployment, b.site.Namespace)
 	for _, other := range b.site.Others {
 		made = append(made, regions.HolderObjects(b.site.Deployment, b.site.Namespace, other)...)

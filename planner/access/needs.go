@@ -58,8 +58,8 @@ func (b *needs) identify() {
 // state adds what it takes to see the deployment's state here (regions/kube/observe.go).
 func (b *needs) state() {
 	record := regions.RecordName(b.site.Deployment)
-	b.add("to find the state ConfigMaps of other deployments, and of this deployment in other namespaces (RBAC cannot restrict list by "+
-		"label); required only for the first installation",
+	b.add("to find conflicting quorate installations by their state ConfigMaps in all namespaces (RBAC cannot restrict list by label); "+
+		"required only for the first installation",
 		b.site.Recorded, core, "configmaps", "", "", "list")
 	b.here("to read the status of the replicas", apps, "statefulsets", "", "list")
 	b.here("to read the status of the replicas", apps, "controllerrevisions", "", "list")
@@ -78,7 +78,7 @@ func (b *needs) state() {
 		nameServer := regions.NameServerName(b.site.Deployment)
 		b.here("to read the status of the in-cluster DNS server", core, "serviceaccounts", nameServer, "get")
 		b.here("to read the status of the in-cluster DNS server", apps, "deployments", nameServer, "get")
-		b.add("to see which clusters' DNS servers have their own ServiceAccount in this cluster", true, core, "serviceaccounts",
+		b.add("to list the ServiceAccounts that other clusters' DNS servers use in this cluster", true, core, "serviceaccounts",
 			b.site.Namespace, "", "list")
 		b.add("to check which DNS server credentials are due for renewal, without reading the Secret", true, core, "configmaps",
 			b.site.Namespace,
@@ -128,7 +128,7 @@ func (b *needs) whichDNS() {
 
 // election adds the Lease that decides which of several writers of the zones leads.
 func (b *needs) election() {
-	const why = "for leader election among quorate dns sync processes, only in the --lease-cluster"
+	const why = "for leader election among `quorate dns sync` processes (only in the cluster named by --lease-cluster)"
 	b.here(why+" (RBAC cannot restrict create by name)", coordination, "leases", "", "create")
 	b.here(why, coordination, "leases", regions.WriterName(b.site.Deployment), "get", "update")
 }
@@ -180,7 +180,7 @@ func (b *needs) write(removes bool) {
 	if b.site.AsksZoneCopy {
 		shows += " and that the API server copies zone labels to them"
 	}
-	b.add("to check with a dry run that "+shows+"; without this permission quorate assumes so", true, core, "pods", b.site.Namespace,
+	b.add("to check with a dry run that "+shows+"; without this permission the check is skipped", true, core, "pods", b.site.Namespace,
 		"", "create")
 	b.objects(func(p place) []string {
 		switch {

@@ -55,7 +55,8 @@ func (b *needs) client() {
 // memberList adds a right on the list of members, if there is one. Whoever may create the record may create it too.
 func (b *needs) memberList(verb string) {
 	if b.site.ListsMembers {
-		b.here("to access the member list that replicas with empty volumes start from", core, "configmaps",
+		b.here("to access the ConfigMap with the member list, which a replica with an empty volume uses to join the database", core,
+			"configmaps",
 			regions.MemberListName(b.site.Deployment), verb)
 	}
 }

@@ -163,7 +163,7 @@ func (j *judge) recovery(r Recovery) {
 		j.fail("recovery took at least %s, which exceeds the recovery time objective of %s", round(r.Least), j.aimed.Recover)
 	case r.Returned && j.aimed.Lasts > 0:
 		j.doubt("the service recovered only after the failure was reverted (after %s), so the recovery time objective of %s could not "+
-			"be verified; re-run with a longer --duration", j.aimed.Lasts, j.aimed.Recover)
+			"be verified. Re-run the drill with a longer --duration", j.aimed.Lasts, j.aimed.Recover)
 	case r.Most > j.aimed.Recover:
 		j.doubt("recovery took between %s and %s, so it may have exceeded the recovery time objective of %s", round(r.Least),
 			round(r.Most), j.aimed.Recover)

@@ -85,14 +85,14 @@ func (j *Journal) Append(e Entry) error {
 	e.FormatVersion, e.Sequence, e.Time, e.Run = FormatVersion, j.seq+1, j.now().UTC(), j.run
 	line, err := json.Marshal(e)
 	if err != nil {
-		return fmt.Errorf("journal of run %s: encode entry %d: %w", j.run, e.Sequence, err)
+		return fmt.Errorf("journal of run %s: cannot encode entry %d: %w", j.run, e.Sequence, err)
 	}
 	if _, err := j.file.Write(append(line, '\n')); err != nil {
-		j.broken = fmt.Errorf("journal of run %s: write entry %d: %w", j.run, e.Sequence, err)
+		j.broken = fmt.Errorf("journal of run %s: cannot write entry %d: %w", j.run, e.Sequence, err)
 		return j.broken
 	}
 	if err := j.file.Sync(); err != nil {
-		j.broken = fmt.Errorf("journal of run %s: sync entry %d to disk: %w", j.run, e.Sequence, err)
+		j.broken = fmt.Errorf("journal of run %s: cannot sync entry %d to disk: %w", j.run, e.Sequence, err)
 		return j.broken
 	}
 	j.seq++
@@ -111,7 +111,7 @@ func Replay(r io.Reader) ([]Entry, error) {
 			return out, nil
 		}
 		if err != nil {
-			return out, fmt.Errorf("read journal after line %d: %w", number-1, err)
+			return out, fmt.Errorf("cannot read journal after line %d: %w", number-1, err)
 		}
 		e, err := decode(line)
 		if err == nil {

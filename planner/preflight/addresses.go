@@ -87,8 +87,8 @@ func (j *judge) podCIDRs() {
 	}
 	actual, _ := j.site.Ground.Pods.Ranges(avoid)
 	j.say(level, check, fmt.Sprintf("%d of %d pod IP addresses are outside podCIDRs (%s), for example %s", len(outside), len(seen),
-		strings.Join(j.site.PodCIDRs, ", "), outside[0]), "list every pod range, most likely podCIDRs: ["+texts(actual)+
-		"]; the DNS server only answers clients in these ranges, so a replica outside them could not resolve its peers")
+		strings.Join(j.site.PodCIDRs, ", "), outside[0]), "list every pod CIDR in the topology, most likely podCIDRs: ["+texts(actual)+
+		"]. The DNS server only answers clients in these ranges, so a replica outside them cannot resolve its peers")
 }
 
 // overlap checks that no two clusters share pod addresses, if pods reach one another by their addresses.

@@ -21,7 +21,7 @@ func Asked(objects []map[string]any, pool string, replicas int) (Pool, error) {
 		}
 		var set appsv1.StatefulSet
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &set); err != nil {
-			return out, fmt.Errorf("decode the StatefulSet: %w", err)
+			return out, fmt.Errorf("cannot decode the StatefulSet: %w", err)
 		}
 		out.take(&set)
 	}

@@ -24,8 +24,8 @@ func (j *judge) capacity() {
 			j.say(Warning, check, short+"; "+scaler+" may add nodes for the rest",
 				"check that "+scaler+" can add nodes that are large enough and whose taints the pods tolerate")
 		case fit < int64(p.Replicas):
-			j.say(Failed, check, short, "add nodes, or lower the resource requests in the topology; if the cluster autoscales its "+
-				"nodes, pass --skip-preflight to apply")
+			j.say(Failed, check, short, "add nodes, or lower the resource requests in the topology. If the cluster autoscales its "+
+				"nodes, run `quorate apply --skip-preflight`")
 		default:
 			j.tight(check, p, fit)
 		}

@@ -20,9 +20,9 @@ func (j *judge) version() {
 		j.say(Warning, check, fmt.Sprintf("cannot parse the Kubernetes version %q", version),
 			"check that the cluster runs a supported Kubernetes version")
 	case j.settings.ZoneLabels && regions.IsBeforeZoneCopy(version):
-		j.say(Failed, check, fmt.Sprintf("the cluster runs Kubernetes %s, but locality.zone podLabel requires %s or newer (KEP-4742)",
-			version, regions.ZoneCopyVersion), "upgrade the cluster; or, before the first installation, set locality.zone to "+
-			"statefulSetPerZone or none")
+		j.say(Failed, check, fmt.Sprintf("the cluster runs Kubernetes %s, but `locality.zone: podLabel` requires %s or newer "+
+			"(KEP-4742)", version, regions.ZoneCopyVersion), "upgrade the cluster. If the database is not installed yet, you can "+
+			"instead set locality.zone to \"statefulSetPerZone\" or \"none\"")
 	default:
 		j.say(OK, check, "Kubernetes "+version, "")
 	}
@@ -34,7 +34,7 @@ func (j *judge) zoneCopy() {
 	switch {
 	case !j.settings.ZoneLabels:
 	case j.site.ZoneCopy == regions.ZoneNotCopied:
-		j.say(Failed, check, "the API server does not copy a node's zone label to its pods, which locality.zone podLabel requires",
+		j.say(Failed, check, "the API server does not copy a node's zone label to its pods, which `locality.zone: podLabel` requires",
 			"enable feature gate PodTopologyLabelsAdmission and admission plugin PodTopologyLabels, or choose another locality.zone")
 	case j.site.ZoneCopy == regions.ZoneCopied:
 		j.say(OK, check, "the API server copies zone labels from nodes to pods", "")
@@ -50,12 +50,12 @@ func (j *judge) rights() {
 		return
 	}
 	if n := len(j.site.Lacking); n > 0 {
-		j.say(Failed, "rights", "missing permissions for "+j.site.Mode+": "+strings.Join(j.site.Lacking, "; "),
+		j.say(Failed, "rights", "missing permissions for mode \""+j.site.Mode+"\": "+strings.Join(j.site.Lacking, "; "),
 			"ask a cluster administrator to apply the output of `quorate rbac --mode "+j.site.Mode+" --cluster "+j.site.Cluster+
 				" --user NAME`")
 		return
 	}
-	j.say(OK, "rights", "all permissions required for "+j.site.Mode+" are granted", "")
+	j.say(OK, "rights", "all permissions required for mode \""+j.site.Mode+"\" are granted", "")
 }
 
 func (j *judge) classes() {
@@ -171,13 +171,13 @@ func (j *judge) quotas() {
 		need, known := j.asked(q.Resource)
 		if known && need > 0 && need > q.Hard-q.Used {
 			failed = true
-			j.say(Failed, check, fmt.Sprintf("ResourceQuota %s has %s of %s left, but the deployment needs %s", q.Name,
-				shown(q.Resource, max(0, q.Hard-q.Used)), q.Resource, shown(q.Resource, need)),
+			j.say(Failed, check, fmt.Sprintf("ResourceQuota %s has %s of %s left, but the database needs %s", q.Name, shown(q.Resource,
+				max(0, q.Hard-q.Used)), q.Resource, shown(q.Resource, need)),
 				"raise the quota, or lower the resource requests in the topology")
 		}
 	}
 	if !failed {
-		j.say(OK, check, noneOr("the deployment fits the namespace's ResourceQuotas", "no ResourceQuota in the namespace",
+		j.say(OK, check, noneOr("the database fits the namespace's ResourceQuotas", "no ResourceQuota in the namespace",
 			len(j.site.Ground.Quotas)), "")
 	}
 }

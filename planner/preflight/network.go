@@ -127,7 +127,7 @@ func (j *judge) clusterDNS() {
 			"to see the required permissions, run `quorate rbac --mode preflight`")
 	case d.Program == "":
 		j.say(Warning, check, "the cluster DNS implementation was not recognised",
-			"configure the cluster DNS to forward queries for the deployment's DNS zone to quorate's in-cluster DNS server")
+			"configure the cluster DNS to forward queries for the database's DNS zone to quorate's in-cluster DNS server")
 	case d.Direct:
 		j.say(OK, check, d.Program+" needs no stub domain entry: the replicas query quorate's in-cluster DNS server directly", "")
 	default:
@@ -195,7 +195,7 @@ func (j *judge) names(check string, p *Probe) {
 			continue
 		}
 		j.say(Failed, check, fmt.Sprintf("a pod cannot resolve %s: %s", n.Target, n.Error),
-			"fix the cluster DNS, or its forwarding of the deployment's DNS zone")
+			"fix the cluster DNS, or its forwarding of the database's DNS zone")
 	}
 	if !failed && len(p.Names) > 0 {
 		j.say(OK, check, fmt.Sprintf("all %d DNS queries from a pod succeeded", len(p.Names)), "")

@@ -76,7 +76,7 @@ func (j *judge) sleeps() {
 		for _, c := range slices.Concat(p.Pod.InitContainers, p.Pod.Containers) {
 			if c.Lifecycle != nil && c.Lifecycle.PreStop != nil && c.Lifecycle.PreStop.Sleep != nil {
 				j.say(Failed, "server-version", fmt.Sprintf("the cluster runs Kubernetes %s, but container %s of StatefulSet %s "+
-					"requires %s or newer: it uses a lifecycle.preStop.sleep hook, which older API servers reject by default "+
+					"requires %s or newer. The container uses a lifecycle.preStop.sleep hook, which older API servers reject by default "+
 					"(KEP-3960)", version, c.Name, p.Name, sleepVersion),
 					"upgrade the cluster; or, if the image has a sleep command, replace the hook "+
 						"with preStop.exec")

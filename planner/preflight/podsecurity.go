@@ -25,8 +25,8 @@ func (j *judge) podSecurity() {
 	switch {
 	case len(unknown) > 0:
 		j.say(Warning, check, "cannot check with a dry run whether the namespace admits the pods: "+distinct(unknown)[0],
-			"the dry run needs permission to create pods (see `quorate rbac --mode plan`); or check the pods against the namespace's "+
-				"pod-security.kubernetes.io/… labels manually")
+			"grant permission to create pods, which the dry run needs (see `quorate rbac --mode plan`). Or check the pods manually "+
+				"against the namespace's pod-security.kubernetes.io/… labels")
 	case len(taken) == len(j.site.Trials):
 		j.say(OK, check, "the namespace admits the pods of "+strings.Join(taken, ", "), "")
 	}

@@ -66,7 +66,7 @@ func (x *execution) restartHint(v view, cause error) string {
 		pod := planner.FindPod(v.states[id.Cluster], id)
 		touched := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, id) })
 		if pod != nil && pod.Running() && !pod.Ready && !touched {
-			return fmt.Sprintf("fix the cause, or if pod %s is hung, restart it with `quorate restart %s`; then re-run the command", id, id)
+			return fmt.Sprintf("fix the cause, or if pod %s is hung, restart it with `quorate restart %s`. Then re-run the command", id, id)
 		}
 	}
 	return ""
@@ -85,7 +85,7 @@ func replaceHint(x *execution, v view, cause error) string {
 		}
 		if pod := planner.FindPod(state, id); pod != nil && pod.KeepsEnding() && x.Topology.RunsListMembers() {
 			return fmt.Sprintf("fix the error shown in the logs of pod %s, or run `quorate replace %s` if its volume is empty or "+
-				"corrupt; then re-run the command", id, id)
+				"corrupt. Then re-run the command", id, id)
 		}
 	}
 	return ""
@@ -142,8 +142,8 @@ func next(cause error) string {
 	case errors.As(cause, &fewer):
 		return "restore the StatefulSet's replica count (kubectl scale), then re-run the command"
 	case errors.As(cause, &pod):
-		return "delete the modified pod while all other replicas are ready; the StatefulSet controller recreates it from the planned " +
-			"template"
+		return "delete the modified pod while all other replicas are ready. The StatefulSet controller recreates the pod from the " +
+			"planned template"
 	case errors.As(cause, &denied):
 		return "add imagePullSecrets to the pods with a patch in the topology, then re-run the command"
 	case errors.As(cause, &broken):

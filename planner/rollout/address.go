@@ -88,7 +88,7 @@ func (s stepBase) tellAddresses(ctx context.Context, seen view, ids []regions.Re
 			failed = s.changeAddress(ctx, seen, id, list)
 		}
 		if pod := planner.FindPod(seen.states[id.Cluster], id); failed != nil && pod != nil && pod.Up() {
-			return fmt.Errorf("update the member address of %s: %w", id, failed)
+			return fmt.Errorf("cannot update the member address of %s: %w", id, failed)
 		}
 		if failed != nil {
 			s.emit(s.stepEvent(EventNote, s.step, fmt.Sprintf("the member address of %s will be updated once its pod is running: %v",

@@ -28,7 +28,7 @@ var errNoEffect = errors.New("the drill did not block any traffic: either the cl
 	"NetworkPolicies, or another NetworkPolicy allows the traffic")
 
 // errNoMeasure: it would be impossible to see whether the drill has an effect.
-var errNoMeasure = errors.New("cannot measure the drill's effect: the connections that it would block already fail, or cannot be " +
+var errNoMeasure = errors.New("cannot measure the drill's effect: the connections to be blocked are already failing, or cannot be " +
 	"tested, from these replicas")
 
 func (c cut) begin(ctx context.Context) error {

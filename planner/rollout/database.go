@@ -42,7 +42,7 @@ func (d database) agreedID(ctx context.Context, v view, recorded string) (id str
 		case id == "":
 			id, whence = t.id, t.replica.String()
 		case t.id != id:
-			return "", nil, fmt.Errorf("%s reports database cluster ID %s, but %s has %s: there are two separate databases; do not "+
+			return "", nil, fmt.Errorf("%s reports database cluster ID %s, but %s has %s: there are two separate databases. Do not "+
 				"change either until you know which one holds your data", t.replica, regions.InLine(t.id), whence, regions.InLine(id))
 		}
 	}
@@ -176,7 +176,7 @@ func (d database) record(ctx context.Context, change func(*regions.DatabaseRecor
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record the database in the state ConfigMap in %s: %w", cluster, err)
+			return fmt.Errorf("cannot record the database in the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@ func (b stepBase) awaitDeleted(ctx context.Context, refs ...regions.ObjectRef) e
 			for _, ref := range refs {
 				terminating, finalizers, err := b.Deletions.Terminating(ctx, b.step.Cluster, ref)
 				if err != nil {
-					return nil, fmt.Errorf("check that %s in %s is deleted: %w", ref, b.step.Cluster, err)
+					return nil, fmt.Errorf("cannot check that %s in %s is deleted: %w", ref, b.step.Cluster, err)
 				}
 				if !terminating {
 					continue
@@ -41,7 +41,7 @@ func (b stepBase) awaitDeleted(ctx context.Context, refs ...regions.ObjectRef) e
 	}), nextForFinalizers)
 }
 
-const nextForFinalizers = "fix the controller that owns the object's finalizer, or remove the finalizer (kubectl edit); then re-run the " +
+const nextForFinalizers = "fix the controller that owns the object's finalizer, or remove the finalizer (kubectl edit). Then re-run the " +
 	"command"
 
 // ifOverdue adds the next step to the error of a wait that timed out while all clusters were reachable.

@@ -75,11 +75,11 @@ func (x *execution) refuseEvictions(ctx context.Context, clusters []string) (lea
 	}
 	_ = group.Wait() // each fills its own slot
 	if ctx.Err() == nil {
-		x.tellEvictions("cannot block pod evictions in %s while replicas in other clusters are updated; do not drain nodes there until "+
-			"this run finishes: %s", clusters, errs)
+		x.tellEvictions("cannot block pod evictions in %s while replicas in other clusters are updated. Do not drain nodes in the "+
+			"affected clusters until this run finishes. Cause: %s", clusters, errs)
 	}
 	for _, id := range slices.Concat(allowed...) {
-		leaving = append(leaving, "the previously admitted eviction of pod "+id.String()+" to finish")
+		leaving = append(leaving, "the eviction of pod "+id.String()+", which is already in progress, to finish")
 	}
 	return leaving
 }
@@ -94,7 +94,7 @@ func (x *execution) allowEvictions(ctx context.Context, clusters []string) {
 		group.Go(func() error { errs[i] = x.Evictions.Release(ctx, cluster); return nil })
 	}
 	_ = group.Wait() // each fills its own slot
-	x.tellEvictions("cannot unblock pod evictions in %s; they stay blocked for up to two more minutes: %s", clusters, errs)
+	x.tellEvictions("cannot unblock pod evictions in %s (evictions stay blocked for up to two more minutes): %s", clusters, errs)
 }
 
 // tellEvictions notes the clusters where this failed, each once in a run, and the reason of the first.

@@ -112,7 +112,7 @@ func (c convention) readTerms(ctx context.Context) (map[string]regions.Term, int
 		})
 	}
 	if err := group.Wait(); err != nil {
-		return nil, 0, fmt.Errorf("read the members of the lock quorum: %w", err)
+		return nil, 0, fmt.Errorf("cannot read the members of the lock quorum: %w", err)
 	}
 	known, epochs := map[string]regions.Term{}, []int{}
 	for i, cluster := range c.having {
@@ -155,7 +155,7 @@ func (c convention) tellTerms(ctx context.Context, decide regions.Standing, term
 		}
 	}
 	if !c.carried(decide, took) {
-		return fmt.Errorf("acquire the deployment lock in a majority of regions: %w", errors.Join(errs...))
+		return fmt.Errorf("cannot acquire the deployment lock in a majority of regions: %w", errors.Join(errs...))
 	}
 	return nil
 }
@@ -172,7 +172,8 @@ func (c convention) markSets(ctx context.Context, epoch int) error {
 		for _, pool := range c.Topology.Pools(declared) {
 			group.Go(func() error {
 				if err := c.Fence.Mark(ctx, cluster, pool.Name, epoch); err != nil {
-					return fmt.Errorf("annotate StatefulSet %s in %s with this run's lock epoch: %w", pool.Name, cluster, err)
+					return fmt.Errorf("cannot annotate StatefulSet %s in %s with the deployment lock's fencing token (epoch): %w",
+						pool.Name, cluster, err)
 				}
 				return nil
 			})

@@ -46,7 +46,7 @@ func (h handover) moveAway(ctx context.Context, seen view) error {
 		own, serves, err := h.targetMembership(ctx, seen)
 		switch {
 		case err != nil:
-			return fmt.Errorf("check whether %s is the leader: %w", target, err)
+			return fmt.Errorf("cannot check whether %s is the leader: %w", target, err)
 		case serves && own.leader == "":
 			return notYet(target.String() + " to report a leader") // it may become the next leader
 		case !serves || !own.leads():
@@ -93,13 +93,13 @@ func (h handover) moveLeadership(ctx context.Context, seen view, own membership)
 		if failed == nil {
 			failed = fmt.Errorf("cannot transfer leadership to %s: %w", id, err)
 		} else {
-			failed = fmt.Errorf("%w; nor to %s: %w", failed, id, err)
+			failed = fmt.Errorf("%w; cannot transfer leadership to %s: %w", failed, id, err)
 		}
 	}
 	if failed == nil {
 		return errors.New("no other replica is healthy enough to become the leader")
 	}
-	return fmt.Errorf("%w; check these replicas", failed)
+	return fmt.Errorf("%w. Check the health of these replicas", failed)
 }
 
 // offer moves leadership to a replica, if it follows the leader.

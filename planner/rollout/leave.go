@@ -48,7 +48,7 @@ func (w waits) foretell(e *Event, until wait, began time.Time) {
 	end := e.Until.Format(time.TimeOnly) + " UTC"
 	switch {
 	case without:
-		e.Message += ", until " + end + "; to continue without this cluster now, interrupt the run and re-run the command"
+		e.Message += ", until " + end + ". To continue without this cluster now, interrupt the run and re-run the command"
 	case w.GoesOn != nil && !w.ByHand:
 		e.Message += ", until " + end + " at the latest; the run continues without this cluster as soon as that is safe"
 	default:

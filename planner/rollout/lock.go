@@ -121,7 +121,7 @@ func (l *lock) check() error {
 			late = append(late, fmt.Sprintf("%s (last renewed %s ago)", cluster, l.now().Sub(l.renewed[cluster]).Round(time.Second)))
 		}
 	}
-	return notYet("the lock's Leases to be renewed in a majority of regions: " + strings.Join(late, ", "))
+	return notYet("the deployment lock's Leases to be renewed in a majority of regions: " + strings.Join(late, ", "))
 }
 
 func (l *lock) fresh(cluster string) bool {
@@ -161,8 +161,8 @@ func (x *execution) takeLock(ctx context.Context) (func(), error) {
 	return func() {
 		if err := release(); err != nil {
 			x.emit(Event{
-				Type: EventNote, Message: fmt.Sprintf("cannot release the deployment lock in every cluster; it expires automatically in "+
-					"%s: %v", x.LeaseTTL, err),
+				Type: EventNote, Message: fmt.Sprintf("cannot release the deployment lock in every cluster (the lock expires "+
+					"automatically in %s): %v", x.LeaseTTL, err),
 			})
 		}
 	}, nil
@@ -191,7 +191,7 @@ func (x *execution) take(ctx, renewing context.Context, leases *leaseSet, cluste
 				x.emit(Event{Type: EventNote, Cluster: cluster, Message: text})
 			})
 			if err != nil {
-				return fmt.Errorf("acquire the lock of deployment %s in %s: %w", x.plan.Deployment, cluster, err)
+				return fmt.Errorf("cannot acquire the deployment lock of %s in %s: %w", x.plan.Deployment, cluster, err)
 			}
 			leases.add(cluster)
 			x.lock.extend(cluster, sent) // Acquire may have waited long before it wrote: renew at once
@@ -237,8 +237,8 @@ func (r *renewal) renewLease(ctx context.Context) time.Duration {
 	if !r.failing {
 		r.failing = true
 		r.emit(Event{
-			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("cannot renew the lock's Lease in %s, retrying: %s", r.cluster,
-				reason(err)),
+			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("cannot renew the deployment lock's Lease in %s, retrying: %s",
+				r.cluster, reason(err)),
 		})
 	}
 	return r.LeaseTTL / 10
@@ -254,8 +254,8 @@ func (r *renewal) regain(ctx context.Context, lost error) time.Duration {
 	}
 	if !known {
 		r.emit(Event{
-			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run lost the lock's Lease in %s, but still holds a majority "+
-				"of regions and continues: %s", r.cluster, reason(lost)),
+			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run lost the deployment lock's Lease in %s, but still holds "+
+				"a majority of the Leases and continues: %s", r.cluster, reason(lost)),
 		})
 	}
 	sent := r.Now()

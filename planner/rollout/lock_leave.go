@@ -40,8 +40,8 @@ func (l *lock) doesWithout(cluster string) error {
 	if l.number == 0 || !e.Open && !slices.Contains(e.Voters, cluster) && !slices.Contains(e.Former, cluster) {
 		return nil
 	}
-	return fmt.Errorf("cluster %s may still be in the lock quorum, because this run does not hold the Leases of all other clusters: "+
-		"check `quorate lock`, then re-run the command", cluster)
+	return fmt.Errorf("cluster %s may still be in the lock quorum, because this run does not hold the Leases of all other clusters. "+
+		"Check `quorate lock`, then re-run the command", cluster)
 }
 
 // letGo ends the run's work in a cluster that has left. When it returns, nothing renews the Lease there or takes it again.

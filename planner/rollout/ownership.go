@@ -16,7 +16,7 @@ import (
 func (a applyStep) recordOwnership(ctx context.Context) error {
 	v := a.observeAll(ctx, a.clusters())
 	if err := v.firstError(); err != nil {
-		return fmt.Errorf("identify the clusters: %w", err)
+		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
 	founded, err := databaseOf(v)
 	if err != nil {
@@ -46,7 +46,7 @@ func (a applyStep) recordOwnership(ctx context.Context) error {
 		return pin(r, v)
 	})
 	if err != nil {
-		return fmt.Errorf("record the managed objects in the state ConfigMap in %s: %w", a.step.Cluster, err)
+		return fmt.Errorf("cannot record the managed objects in the state ConfigMap in %s: %w", a.step.Cluster, err)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func introduce(ctx context.Context, x *execution) error {
 	}
 	v := stepBase{execution: x}.observeAll(ctx, x.clusters())
 	if err := v.firstError(); err != nil {
-		return fmt.Errorf("identify the clusters: %w", err)
+		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
 	for _, state := range v.all() {
 		if !state.Empty() || regions.Emptied(x.Topology, state.Cluster, v.all()) {
@@ -99,8 +99,8 @@ func pin(r *regions.Record, v view) error {
 		word := regions.RebuiltNow(cluster, telling)
 		if pinned := r.Clusters[cluster]; pinned != "" && pinned != state.UID && !word.Replaces(pinned, state.UID) &&
 			!regions.Identified(cluster, state.UID, states) {
-			return fmt.Errorf("cluster %s is recorded with UID %s, but its context now points to a cluster with UID %s: correct the "+
-				"context, or run `quorate plan` if the cluster was rebuilt", cluster, pinned, state.UID)
+			return fmt.Errorf("cluster %s is recorded with UID %s, but its kubeconfig context now points to a cluster with UID %s. "+
+				"Correct the context, or run `quorate plan` if the cluster was rebuilt", cluster, pinned, state.UID)
 		}
 		r.Clusters[cluster] = state.UID
 		if word.UID == state.UID && word.UID != "" {

@@ -28,7 +28,7 @@ func (p pools) setRollout(ctx context.Context, seen view, set *regions.StatefulS
 	}
 	version, err := p.StatefulSets.SetRollout(ctx, p.step.Cluster, set.Name, replicas, partition, set.ResourceVersion)
 	if err != nil {
-		return fmt.Errorf("update StatefulSet %s: %w", detail, err)
+		return fmt.Errorf("cannot update StatefulSet %s: %w", detail, err)
 	}
 	return p.wrote("StatefulSet/"+set.Name, version)
 }
@@ -80,7 +80,7 @@ func (p pools) recordRelease(ctx context.Context, pool string, released bool) er
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("record in %s whether the partition of StatefulSet %s is pinned: %w", p.step.Cluster, pool, err)
+		return fmt.Errorf("cannot record in %s whether the partition of StatefulSet %s is pinned: %w", p.step.Cluster, pool, err)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (p pools) recordRelease(ctx context.Context, pool string, released bool) er
 // deletePod deletes exactly this pod; the intent is journaled.
 func (p pools) deletePod(ctx context.Context, pod regions.PodState) error {
 	if err := p.Pods.Delete(ctx, p.step.Cluster, pod); err != nil {
-		return fmt.Errorf("delete pod %s: %w", pod.ID, err)
+		return fmt.Errorf("cannot delete pod %s: %w", pod.ID, err)
 	}
 	return p.wrote("Pod/"+pod.ID.Pod(), "")
 }

@@ -218,7 +218,7 @@ func (x *execution) markInstalled(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record the installation in the state ConfigMap in %s (the next apply retries this): %w", cluster, err)
+			return fmt.Errorf("cannot record the installation in the state ConfigMap in %s (the next apply retries this): %w", cluster, err)
 		}
 	}
 	return x.Journal.Append(journal.Entry{Event: journal.StepDone, Step: "installed"})

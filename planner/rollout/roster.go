@@ -240,7 +240,7 @@ func (b stepBase) noteMove(ctx context.Context, id regions.ReplicaID, kind regio
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("record the progress of the membership change of %s/%s: %w", id.Cluster, id.Pod(), err)
+		return fmt.Errorf("cannot record the progress of the membership change of %s/%s: %w", id.Cluster, id.Pod(), err)
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func (b stepBase) endMove(ctx context.Context, id regions.ReplicaID, also func(*
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("record that the membership change of %s/%s is complete: %w", id.Cluster, id.Pod(), err)
+		return fmt.Errorf("cannot record that the membership change of %s/%s is complete: %w", id.Cluster, id.Pod(), err)
 	}
 	return nil
 }

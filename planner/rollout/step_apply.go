@@ -69,7 +69,7 @@ func (a applyStep) apply(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	if slices.Contains(a.step.Payload.Anew, ref) {
 		if err := a.Objects.Delete(ctx, a.step.Cluster, ref); err != nil {
-			return fmt.Errorf("delete %s in %s to recreate it: %w", ref, a.step.Cluster, err)
+			return fmt.Errorf("cannot delete %s in %s to recreate it: %w", ref, a.step.Cluster, err)
 		}
 		if err := a.awaitDeleted(ctx, ref); err != nil {
 			return err
@@ -82,7 +82,7 @@ func (a applyStep) apply(ctx context.Context, object map[string]any) error {
 		}
 	}
 	if err := a.Objects.Apply(ctx, a.step.Cluster, object, over); err != nil {
-		return ifRejected(fmt.Errorf("apply %s in %s: %w", ref, a.step.Cluster, err))
+		return ifRejected(fmt.Errorf("cannot apply %s in %s: %w", ref, a.step.Cluster, err))
 	}
 	return a.wrote(ref.String(), "")
 }
@@ -139,7 +139,7 @@ func (b stepBase) deleteOwned(ctx context.Context, ref regions.ObjectRef) error 
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("delete %s in %s: %w", ref, b.step.Cluster, err)
+		return fmt.Errorf("cannot delete %s in %s: %w", ref, b.step.Cluster, err)
 	}
 	return b.wrote(ref.String(), "")
 }

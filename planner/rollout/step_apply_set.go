@@ -17,7 +17,7 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	state, err := a.settled(ctx, ref.Name)
 	if err != nil {
-		return fmt.Errorf("read cluster %s before applying %s: %w", a.step.Cluster, ref, err)
+		return fmt.Errorf("cannot read cluster %s before applying %s: %w", a.step.Cluster, ref, err)
 	}
 	if set := planner.FindSet(state, ref.Name); set != nil {
 		object = regions.WithVolumes(object, set.Volumes) // only a StatefulSet that is made anew gets others
@@ -35,10 +35,10 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 		}
 	}
 	if err := a.known(ctx, ref.Name); err != nil {
-		return fmt.Errorf("wait before applying %s in %s: %w", ref, a.step.Cluster, err)
+		return fmt.Errorf("stopped waiting to apply %s in %s: %w", ref, a.step.Cluster, err)
 	}
 	if err := a.hold(ctx, ref.Name); err != nil {
-		return fmt.Errorf("pin the partition of %s in %s before applying it: %w", ref, a.step.Cluster, err)
+		return fmt.Errorf("cannot pin the partition of %s in %s before applying it: %w", ref, a.step.Cluster, err)
 	}
 	return a.apply(ctx, object)
 }
@@ -49,7 +49,7 @@ func (a applyStep) asBefore(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	state, err := a.settled(ctx, ref.Name)
 	if err != nil {
-		return fmt.Errorf("read cluster %s before creating %s: %w", a.step.Cluster, ref, err)
+		return fmt.Errorf("cannot read cluster %s before creating %s: %w", a.step.Cluster, ref, err)
 	}
 	if planner.FindSet(state, ref.Name) != nil {
 		return nil // an earlier run made it
@@ -95,7 +95,7 @@ func (a applyStep) known(ctx context.Context, pool string) error {
 
 func (a applyStep) install(ctx context.Context, object map[string]any, ref regions.ObjectRef) error {
 	if err := a.StatefulSets.Install(ctx, a.step.Cluster, object, a.wanted(ref.Name)); err != nil {
-		return ifRejected(fmt.Errorf("create %s in %s: %w", ref, a.step.Cluster, err))
+		return ifRejected(fmt.Errorf("cannot create %s in %s: %w", ref, a.step.Cluster, err))
 	}
 	return a.wrote(ref.String(), "")
 }

@@ -91,10 +91,10 @@ func (i initStep) initialise(ctx context.Context) error {
 	result, err := i.database().exec(ctx, i.target(), hook.Command(i.database().dialled(i.target()), i.Profile.SeedPort),
 		hook.TimeoutDuration())
 	if err != nil {
-		return fmt.Errorf("initialise the database in pod %s: %w", i.target(), err)
+		return fmt.Errorf("cannot initialise the database in pod %s: %w", i.target(), err)
 	}
 	if !result.Output().Succeeded(*hook) {
-		return fmt.Errorf("initialise the database in pod %s: %s: exit code %d: %s", i.target(),
+		return fmt.Errorf("cannot initialise the database in pod %s: %s: exit code %d: %s", i.target(),
 			strings.Join(hook.Command(i.database().dialled(i.target()), i.Profile.SeedPort), " "), result.ExitCode,
 			firstLine(result.Stderr+result.Stdout))
 	}

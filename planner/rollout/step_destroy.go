@@ -37,7 +37,7 @@ func (s stopStep) perform(ctx context.Context) error {
 }
 
 // No data is deleted before every cluster's StatefulSets and other objects are.
-const nextIfDestroyDenied = nextIfDeleteDenied + "; or redeploy the database with `quorate apply`"
+const nextIfDestroyDenied = nextIfDeleteDenied + ". To redeploy the database instead, run `quorate apply`"
 
 // endLoose deletes the pods that nothing else would end: somebody deleted their StatefulSet without them.
 func (s stopStep) endLoose(ctx context.Context, seen view) error {
@@ -68,7 +68,7 @@ func (s stopStep) end(ctx context.Context, seen view, set regions.StatefulSetSta
 		return err
 	}
 	if err := s.Removal.End(ctx, s.step.Cluster, set); err != nil {
-		return fmt.Errorf("delete StatefulSet %s in %s: %w", set.Name, s.step.Cluster, err)
+		return fmt.Errorf("cannot delete StatefulSet %s in %s: %w", set.Name, s.step.Cluster, err)
 	}
 	return s.wrote("StatefulSet/"+set.Name, "")
 }
@@ -128,7 +128,7 @@ func (e eraseStep) eraseVolumes(ctx context.Context, claims []regions.ObjectRef)
 	}
 	for _, ref := range claims {
 		if err := e.Removal.EraseClaim(ctx, e.step.Cluster, ref.Name); err != nil {
-			return fmt.Errorf("delete %s in %s: %w", ref, e.step.Cluster, err)
+			return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 		}
 		if err := e.wrote(ref.String(), ""); err != nil {
 			return err
@@ -161,7 +161,7 @@ func (e eraseStep) deleteObject(ctx context.Context, ref regions.ObjectRef) erro
 func (e eraseStep) eraseIssued(ctx context.Context, ref regions.ObjectRef) error {
 	why, err := e.HandingOn.EraseIssued(ctx, e.step.Cluster, ref.Name)
 	if err != nil {
-		return fmt.Errorf("delete %s in %s: %w", ref, e.step.Cluster, err)
+		return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 	}
 	if why != "" {
 		e.emit(Event{

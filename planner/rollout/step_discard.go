@@ -47,8 +47,8 @@ func (s discardStep) perform(ctx context.Context) error {
 
 const (
 	nextIfDeleteDenied = "allow the denied request (RBAC or an admission policy), then re-run the command"
-	nextForStuckVolume = "check the finalizers and events of the PVC or PV (kubectl describe) and fix its controller, or delete the " +
-		"object manually; then re-run the command"
+	nextForStuckVolume = "check the finalizers and events of the PVC or PV (kubectl describe). Fix the controller that blocks the " +
+		"deletion, or delete the object manually. Then re-run the command"
 )
 
 // finish deletes the recorded disks, waits until their PVCs and PVs are gone, and removes them from the record.
@@ -95,7 +95,7 @@ func (s discardStep) discard(ctx context.Context, seen view, disk regions.GivenU
 	retained[disk] = remains.Retained
 	switch {
 	case err != nil:
-		return retryChanged(fmt.Errorf("delete retained PVC %s in %s: %w", claim, cluster, err), cluster)
+		return retryChanged(fmt.Errorf("cannot delete retained PVC %s in %s: %w", claim, cluster, err), cluster)
 	case remains.Awaited != "":
 		return []string{remains.Awaited + " in " + cluster}, nil
 	case remains.Stays != "":
@@ -126,7 +126,7 @@ func (s discardStep) onRecord(ctx context.Context, change func(*regions.Record, 
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record in %s which retained PVCs are being deleted: %w", cluster, err)
+			return fmt.Errorf("cannot record in %s which retained PVCs are being deleted: %w", cluster, err)
 		}
 	}
 	return nil

@@ -40,7 +40,7 @@ func (e evacuationStep) perform(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("update the state ConfigMap in %s: %w", cluster, err)
+			return fmt.Errorf("cannot update the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil

@@ -55,7 +55,8 @@ func (f finalizeStep) verify(ctx context.Context) error {
 		return f.database().recordUpgrade(ctx, nil)
 	}
 	if kept, _ := f.read(ctx, v, f.Profile.Upgrade.Finalization.Held); kept != "" {
-		return fmt.Errorf("the data version was pinned at %s outside quorate; remove that pin before the upgrade can be finalized", kept)
+		return fmt.Errorf("the data version was pinned at %s outside quorate. Remove that pin in the database so that the upgrade can "+
+			"be finalized", kept)
 	}
 	w := finalizing{finalizeStep: f, hand: hand}
 	err := w.await(ctx, f.timeout(), time.Second)

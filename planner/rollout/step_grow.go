@@ -103,7 +103,7 @@ func (g growStep) requestSize(ctx context.Context, seen view, v regions.Volume) 
 		return err
 	}
 	if err := g.Resizing.Grow(ctx, g.step.Cluster, v.Claim, v.Want.Size); err != nil {
-		return fmt.Errorf("request %s for PVC %s: %w", v.Want.Size, v, err)
+		return fmt.Errorf("cannot request %s for PVC %s: %w", v.Want.Size, v, err)
 	}
 	return g.wrote("PersistentVolumeClaim/"+v.Claim.Name, "")
 }
@@ -145,8 +145,8 @@ func (g growStep) judge(v regions.Volume, mounted, lasts bool) error {
 	case stage == regions.ResizeFailed && lasts:
 		return advised{
 			fmt.Errorf("the CSI driver failed to expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, answer),
-			"fix the cause or wait out the provider's rate limit, then re-run the command; to stop expanding, restore the previous " +
-				"size in the topology and run `quorate apply` (expanded volumes keep their size)",
+			"fix the cause or wait for the provider's rate limit to reset, then re-run the command. To cancel the expansion, restore " +
+				"the previous size in the topology and run `quorate apply` (expanded volumes keep their size)",
 		}
 	case stage == regions.ResizeFailed:
 		return notYet(fmt.Sprintf("the CSI driver to retry expanding PVC %s (last error: %s)", v, answer))

@@ -69,7 +69,7 @@ func (d database) recordUpgrade(ctx context.Context, upgrade *regions.UpgradeRec
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record the upgrade in the state ConfigMap in %s: %w", cluster, err)
+			return fmt.Errorf("cannot record the upgrade in the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil

@@ -99,7 +99,7 @@ func (b stepBase) putList(ctx context.Context, seen view, list regions.MemberLis
 		return err
 	}
 	if err := b.MemberLists.Write(ctx, b.step.Cluster, list); err != nil {
-		return fmt.Errorf("write %s in %s: %w", name, b.step.Cluster, err)
+		return fmt.Errorf("cannot write %s in %s: %w", name, b.step.Cluster, err)
 	}
 	return b.wrote(name, "")
 }

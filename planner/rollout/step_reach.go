@@ -61,9 +61,9 @@ func (r reachStep) perform(ctx context.Context) error {
 		},
 	})
 	if err != nil && ctx.Err() == nil && !r.stopping(ctx) {
-		return fmt.Errorf("%w; this run has not switched any replica to its new DNS name: check that the running pods can resolve the "+
-			"DNS zone through their cluster DNS (`quorate dns stub`), and that the certificates are valid for the new names (`quorate "+
-			"certs check`)", err)
+		return fmt.Errorf("%w. This run has not switched any replica to its new DNS name. Check that the running pods can resolve the "+
+			"DNS zone through their cluster DNS (`quorate dns stub`). Also check that the certificates are valid for the new names "+
+			"(`quorate certs check`)", err)
 	}
 	return err
 }

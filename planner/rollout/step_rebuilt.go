@@ -27,7 +27,7 @@ func rebuiltAction(base stepBase) action {
 func (r rebuiltStep) perform(ctx context.Context) error {
 	seen := r.observeAll(ctx, r.clusters())
 	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("identify the clusters: %w", err)
+		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
 	if now := seen.states[r.Cluster].UID; now != r.UID {
 		return fmt.Errorf("cluster %s now has UID %s, but the plan shows %s: run `quorate plan` and check which cluster the context "+
@@ -43,7 +43,7 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 			continue // what it says of itself does not count; a new cluster is told with its objects
 		}
 		if err := r.Records.Update(ctx, cluster, func(record *regions.Record) error { return r.say(record, word) }); err != nil {
-			return fmt.Errorf("record the rebuilt cluster in the state ConfigMap in %s: %w", cluster, err)
+			return fmt.Errorf("cannot record the rebuilt cluster in the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ func (r reloadStep) perform(ctx context.Context) error {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
 		}
 		if err != nil {
-			return fmt.Errorf("reload the certificates of %s: %w", id, err)
+			return fmt.Errorf("cannot reload the certificates of %s: %w", id, err)
 		}
 	}
 	return r.wrote("certificates", "")

@@ -137,9 +137,9 @@ func (r remaking) finish(ctx context.Context, gone orphaned, volumes []regions.V
 	defer cancel()
 	if err := r.create(ctx, gone, regions.WithVolumes(r.desired(), volumes), failed != nil); err != nil {
 		return advised{
-			errors.Join(failed, fmt.Errorf("recreate StatefulSet %s/%s: %w", r.step.Cluster, gone.set.Name, err)),
-			"fix the cause, then re-run the command soon: it recreates the StatefulSet and restarts any missing replica; until then, " +
-				"deleted pods are not replaced",
+			errors.Join(failed, fmt.Errorf("cannot recreate StatefulSet %s/%s: %w", r.step.Cluster, gone.set.Name, err)),
+			"deleted pods are not replaced while the StatefulSet is missing. Fix the cause, then re-run the command soon to recreate " +
+				"the StatefulSet and any missing pod",
 		}
 	}
 	r.mark(false)
@@ -156,8 +156,8 @@ func (r remaking) create(ctx context.Context, gone orphaned, object map[string]a
 	case stands(state, was) && failed:
 		return nil
 	case planner.FindSet(state, was.Name) != nil:
-		return fmt.Errorf("%s recreated the StatefulSet first, which can terminate replicas: suspend that client's reconciliation",
-			cmp.Or(planner.FindSet(state, was.Name).AppliedBy, "another client"))
+		return fmt.Errorf("%s recreated the StatefulSet before quorate did, which can terminate replicas. Suspend that client's "+
+			"reconciliation", cmp.Or(planner.FindSet(state, was.Name).AppliedBy, "another client"))
 	}
 	if err := r.install(ctx, planner.WithTemplate(object, gone.template), was.Replicas); err != nil {
 		return err

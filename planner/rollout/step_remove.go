@@ -133,8 +133,8 @@ func (r removeStep) identified(seen view, members regions.DatabaseMembers, id re
 			"manually", id, r.database().host(id))
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		return fmt.Errorf("the database has no member named after %s, but has dead members without a name (%s): remove those members "+
-			"manually", id, strings.Join(dead, ", "))
+		return fmt.Errorf("the database has no member that matches replica %s, but has dead members without a name (%s): remove those "+
+			"members manually", id, strings.Join(dead, ", "))
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func (r recallStep) takeBack(ctx context.Context, seen view, members regions.Dat
 	case len(leaving) == 0:
 		return r.restartDrained(ctx, seen, members)
 	case r.Profile.Members.TakeBack == nil:
-		return fmt.Errorf("%s cannot cancel the removal of a member: finish the removal first", r.Profile.Name)
+		return fmt.Errorf("profile \"%s\" cannot cancel the removal of a member: finish the removal first", r.Profile.Name)
 	}
 	if err := r.roster().change(ctx, seen, *r.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
 		return err

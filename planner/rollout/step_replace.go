@@ -73,8 +73,8 @@ func (g giveUpStep) former(ctx context.Context, seen view, id regions.ReplicaID)
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database has dead members without a name (%s): if one of them was %s, "+
-			"remove it manually", strings.Join(dead, ", "), id)))
+		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database has dead members without a name (%s): if one of them belonged "+
+			"to replica %s, remove that member manually", strings.Join(dead, ", "), id)))
 	}
 	return own.IDs(), nil
 }
@@ -141,7 +141,7 @@ func (n newDiskStep) nextIfDenied(ctx context.Context, disks []regions.GivenUp) 
 		slices.ContainsFunc(disks, deleted) {
 		return finish
 	}
-	return "`quorate apply` cancels the replacement; to finish it instead, " + finish
+	return "to cancel the replacement, run `quorate apply`. To finish the replacement, " + finish
 }
 
 // noteVolumes completes the disks, and their record, by the volumes that their claims have got since they were put on record.

@@ -76,7 +76,7 @@ func (r restartsStep) perform(ctx context.Context) error {
 	clusters := r.plan.Answering()
 	seen := r.observeAll(ctx, clusters)
 	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("list the pods to restart: %w", err)
+		return fmt.Errorf("cannot list the pods to restart: %w", err)
 	}
 	if err := r.intend(r.step.Summary, seen); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (r restartsStep) perform(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("record the pending pod restarts in %s: %w", cluster, err)
+			return fmt.Errorf("cannot record the pending pod restarts in %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -123,7 +123,7 @@ func (r restartedStep) perform(ctx context.Context) error {
 	clusters := r.plan.Answering()
 	seen := r.observeAll(ctx, clusters)
 	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("verify that all pods were restarted: %w", err)
+		return fmt.Errorf("cannot verify that all pods were restarted: %w", err)
 	}
 	for _, state := range seen.all() {
 		for _, pod := range state.Pods {
@@ -161,7 +161,7 @@ func (r restartedStep) change(ctx context.Context, cluster string, change func(*
 		return nil
 	})
 	if err != nil && !errors.Is(err, errNothingRecorded) {
-		return fmt.Errorf("record in %s that all pods were restarted: %w", cluster, err)
+		return fmt.Errorf("cannot record in %s that all pods were restarted: %w", cluster, err)
 	}
 	return nil
 }

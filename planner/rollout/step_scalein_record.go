@@ -31,7 +31,7 @@ func (s scaleInRecordStep) perform(ctx context.Context) error {
 			return nil
 		})
 		if err != nil && !errors.Is(err, errNoRecord) {
-			return fmt.Errorf("update the state ConfigMap in %s: %w", cluster, err)
+			return fmt.Errorf("cannot update the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil

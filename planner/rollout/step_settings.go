@@ -21,7 +21,7 @@ func (s settingsStep) due(ctx context.Context, v view) ([]kustomize.Setting, err
 	for _, setting := range s.Profile.Settings {
 		stdout, err := s.database().ask(ctx, v, setting.Show)
 		if err != nil {
-			return nil, fmt.Errorf("read a database setting: %w", err)
+			return nil, fmt.Errorf("cannot read a database setting: %w", err)
 		}
 		if _, err := setting.Show.Extract(stdout); err == nil {
 			out = append(out, setting)

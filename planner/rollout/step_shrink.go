@@ -46,7 +46,7 @@ func (s shrinkStep) perform(ctx context.Context) error {
 }
 
 // The member is decommissioned by now, so the scale-down can only be finished.
-const nextForDeniedShrink = "run `quorate apply --keep-pvc-names` to finish the scale-down and leave the PVC in place; or allow the " +
+const nextForDeniedShrink = "run `quorate apply --keep-pvc-names` to finish the scale-down and leave the PVC in place. Or allow the " +
 	"denied request, then re-run the command"
 
 // endUnmounted is a reason to look again until the StatefulSet has shrunk, if no pod has mounted the replica's claims. They would go at
@@ -203,8 +203,8 @@ func (k keeping) keepIfAllowed(ctx context.Context, disk regions.GivenUp, began 
 	if k.Now().Sub(began) < min(quotaLag, k.timeout()/2) {
 		return notYet("PVC " + regions.InLine(disk.KeptName()) + " in " + cluster + " to be admitted")
 	}
-	k.emit(k.stepEvent(EventNote, k.step, fmt.Sprintf("PV %s in %s stays retained without a PVC, and `quorate volumes` lists it: %s",
-		regions.InLine(disk.Volume), cluster, regions.OneLine(err.Error()))))
+	k.emit(k.stepEvent(EventNote, k.step, fmt.Sprintf("PV %s in %s stays retained without a PVC (see `quorate volumes`), because the "+
+		"PVC could not be created: %s", regions.InLine(disk.Volume), cluster, regions.OneLine(err.Error()))))
 	return nil
 }
 
@@ -212,7 +212,7 @@ func (k keeping) each(ctx context.Context, what string, do func(context.Context,
 	for _, disk := range k.disks {
 		claim := "PersistentVolumeClaim/" + regions.InLine(disk.Claim)
 		if err := do(ctx, k.step.Cluster, disk); err != nil {
-			return fmt.Errorf("%s %s in %s: %w", what, claim, k.step.Cluster, err)
+			return fmt.Errorf("cannot %s %s in %s: %w", what, claim, k.step.Cluster, err)
 		}
 		if err := k.wrote(claim, ""); err != nil {
 			return err

@@ -35,7 +35,8 @@ func (w withdrawStep) perform(ctx context.Context) error {
 		return err
 	}
 	if err := w.deleteObjects(ctx, seen.states[w.step.Cluster]); err != nil {
-		return ifDenied(err, nextIfDeleteDenied+"; or add "+w.step.Cluster+" back to the topology and run `quorate apply`")
+		return ifDenied(err, nextIfDeleteDenied+". To keep the cluster instead, add "+w.step.Cluster+" back to the topology and run "+
+			"`quorate apply`")
 	}
 	if w.Topology.IssuesCertificates() && !sharesCluster(seen, w.Topology, w.step.Cluster) {
 		if err := withdrawn(w.stepBase, func() ([]string, error) { return w.Withdrawal.EndAuthority(ctx, w.step.Cluster) }); err != nil {
@@ -61,7 +62,7 @@ func (w withdrawStep) deserted(ctx context.Context) (seen view, err error) {
 			}
 			state := seen.states[w.step.Cluster]
 			if len(planner.Expected(state))+len(regions.Moving(state))+len(regions.Claimed(state, w.Topology.PoolNames())) > 0 {
-				return nil, outdated("cluster " + state.Cluster + " has replicas or replica PVCs again")
+				return nil, outdated("cluster " + state.Cluster + " is being removed, but has replicas or replica PVCs again")
 			}
 			if len(state.Pods) > 0 {
 				return []string{"pod " + state.Pods[0].ID.String() + " to terminate"}, nil
@@ -123,7 +124,7 @@ func (w withdrawStep) endSet(ctx context.Context, name string) error {
 				return nil, fmt.Errorf("another client has scaled StatefulSet %s/%s up again", w.step.Cluster, name)
 			}
 			if err := w.Removal.End(ctx, w.step.Cluster, *set); err != nil {
-				return retryChanged(fmt.Errorf("delete StatefulSet %s in %s: %w", name, w.step.Cluster, err), w.step.Cluster)
+				return retryChanged(fmt.Errorf("cannot delete StatefulSet %s in %s: %w", name, w.step.Cluster, err), w.step.Cluster)
 			}
 			return nil, w.wrote("StatefulSet/"+name, "")
 		},
@@ -135,7 +136,7 @@ func (w withdrawStep) endSet(ctx context.Context, name string) error {
 func (w withdrawStep) endRecord(ctx context.Context, state regions.ClusterState) (err error) {
 	if w.Retention != nil {
 		if state, err = w.Retention.Find(ctx, w.step.Cluster); err != nil {
-			return fmt.Errorf("list the retained PVs in %s: %w", w.step.Cluster, err)
+			return fmt.Errorf("cannot list the retained PVs in %s: %w", w.step.Cluster, err)
 		}
 	}
 	if len(state.Retained) == 0 && !slices.ContainsFunc(state.Kept, func(k regions.KeptDisk) bool { return k.Left }) {
@@ -146,7 +147,7 @@ func (w withdrawStep) endRecord(ctx context.Context, state regions.ClusterState)
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("clear the state ConfigMap in %s: %w", w.step.Cluster, err)
+		return fmt.Errorf("cannot clear the state ConfigMap in %s: %w", w.step.Cluster, err)
 	}
 	return w.wrote(w.record().String(), "")
 }
@@ -176,7 +177,7 @@ type forgetStep struct{ stepBase }
 func (f forgetStep) perform(ctx context.Context) error {
 	seen := f.observeAll(ctx, f.clusters())
 	if err := seen.firstError(); err != nil {
-		return fmt.Errorf("read the remaining clusters: %w", err)
+		return fmt.Errorf("cannot read the remaining clusters: %w", err)
 	}
 	if err := f.intend(f.step.Summary, seen); err != nil {
 		return err
@@ -198,7 +199,7 @@ func (f forgetStep) perform(ctx context.Context) error {
 	}
 	for _, cluster := range knowing {
 		if err := f.Records.Update(ctx, cluster, func(r *regions.Record) error { r.Forget(f.step.Cluster); return nil }); err != nil {
-			return fmt.Errorf("remove the cluster from the state ConfigMap in %s: %w", cluster, err)
+			return fmt.Errorf("cannot remove the cluster from the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -226,7 +227,7 @@ func (f forgetStep) recordRemoved(ctx context.Context, seen view) error {
 		}
 		err := f.Records.Update(ctx, cluster, func(r *regions.Record) error { r.Removed = r.Removed.With(known...); return nil })
 		if err != nil {
-			return fmt.Errorf("record the retained PVs of %s in %s: %w", f.step.Cluster, cluster, err)
+			return fmt.Errorf("cannot record the retained PVs of %s in %s: %w", f.step.Cluster, cluster, err)
 		}
 	}
 	return nil
@@ -247,7 +248,7 @@ func (f forgetStep) readRemoved(ctx context.Context, seen view) (removed regions
 	}
 	state, err := f.Retention.Find(ctx, f.step.Cluster)
 	if err != nil && leaver.Untouched == "" {
-		return removed, false, fmt.Errorf("list the retained PVs in %s: %w", f.step.Cluster, err)
+		return removed, false, fmt.Errorf("cannot list the retained PVs in %s: %w", f.step.Cluster, err)
 	}
 	if read = err == nil && state.UID == removed.UID; read {
 		for _, disk := range regions.AllRetained(state) {

@@ -80,8 +80,8 @@ func (x *execution) action(s planner.Step) (action, error) {
 		}
 	}
 	if hook := s.Payload.Hook; hook != "" {
-		return nil, fmt.Errorf("step %s: profile %s has no hook %q that this version of quorate can run: use the version that created "+
-			"the plan", s.ID, x.Profile.Name, hook)
+		return nil, fmt.Errorf("step %s: this version of quorate cannot run hook %q of profile \"%s\". Use the quorate version that "+
+			"created the plan", s.ID, hook, x.Profile.Name)
 	}
 	return nil, fmt.Errorf("step %s: this version of quorate cannot run steps of kind %q: use the version that created the plan", s.ID,
 		s.Kind)

@@ -157,7 +157,7 @@ func (x trustRecords) change(ctx context.Context, cluster string, edit func(*reg
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("record which CAs the replicas in %s trust: %w", cluster, err)
+		return fmt.Errorf("cannot record which CAs the replicas in %s trust: %w", cluster, err)
 	}
 	return nil
 }

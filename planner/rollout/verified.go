@@ -41,7 +41,7 @@ func (x *execution) markVerified(ctx context.Context) error {
 		return err
 	}
 	if err := look.named(ctx); err != nil {
-		return fmt.Errorf("verify the DNS records of all replicas: %w", err)
+		return fmt.Errorf("cannot verify the DNS records of all replicas: %w", err)
 	}
 	return x.recordAll(ctx, "verified", "record that the database health check passed",
 		func(d *regions.DatabaseRecord) bool { return d.Unverified != "" }, "")
@@ -78,7 +78,7 @@ func (x *execution) recordAll(ctx context.Context, step, detail string, due func
 				return nil
 			})
 			if err != nil {
-				return fmt.Errorf("%s in %s (the next apply retries this): %w", detail, cluster, err)
+				return fmt.Errorf("cannot %s in %s (the next apply retries this): %w", detail, cluster, err)
 			}
 			return nil
 		})

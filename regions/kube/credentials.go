@@ -170,7 +170,7 @@ func (h *credentials) take(scope NameServerScope, grants []Grant) {
 func (h *credentials) object(scope Scope) (map[string]any, error) {
 	notes, err := json.Marshal(h.notes)
 	if err != nil {
-		return nil, fmt.Errorf("encode credential metadata: %w", err)
+		return nil, fmt.Errorf("cannot encode credential metadata: %w", err)
 	}
 	config := clientcmdapi.NewConfig()
 	data := map[string]any{}
@@ -183,7 +183,7 @@ func (h *credentials) object(scope Scope) (map[string]any, error) {
 	}
 	kubeconfig, err := clientcmd.Write(*config)
 	if err != nil {
-		return nil, fmt.Errorf("encode the DNS server's kubeconfig: %w", err)
+		return nil, fmt.Errorf("cannot encode the DNS server's kubeconfig: %w", err)
 	}
 	data[regions.CredentialsKubeconfig] = bytes.TrimSpace(kubeconfig)
 	metadata := map[string]any{

@@ -34,9 +34,9 @@ func Contexts(kubeconfig string) ([]string, error) {
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
 	switch gone := missingFiles(rules.GetLoadingPrecedence()); {
 	case err != nil:
-		return nil, fmt.Errorf("read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
+		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
 	case len(raw.Contexts) == 0 && len(gone) > 0:
-		return nil, fmt.Errorf("read kubeconfig: file not found: %s", strings.Join(gone, ", "))
+		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(gone, ", "))
 	case len(raw.Contexts) == 0:
 		return nil, fmt.Errorf("kubeconfig %s has no contexts", source)
 	}

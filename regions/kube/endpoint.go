@@ -70,7 +70,7 @@ func endpointOf(entry *clientcmdapi.Cluster, server string) (Endpoint, error) {
 	if len(authority) == 0 && entry.CertificateAuthority != "" {
 		var err error
 		if authority, err = os.ReadFile(entry.CertificateAuthority); err != nil {
-			return Endpoint{}, fmt.Errorf("read the certificate-authority file of the kubeconfig entry: %w", err)
+			return Endpoint{}, fmt.Errorf("cannot read the certificate-authority file of the kubeconfig entry: %w", err)
 		}
 	}
 	if len(authority) == 0 {

@@ -100,7 +100,7 @@ func (e *Conflict) Error() string {
 	for i, f := range e.Fields {
 		fields[i] = fmt.Sprintf("field manager %s owns %s", regions.InLine(f.Manager), regions.InLine(f.Field))
 	}
-	return fmt.Sprintf("cluster %s: apply %s: %s", e.Cluster, e.Object, strings.Join(fields, ", "))
+	return fmt.Sprintf("cluster %s: cannot apply %s: %s", e.Cluster, e.Object, strings.Join(fields, ", "))
 }
 
 func (e *Conflict) Unwrap() error { return e.Err }
@@ -180,8 +180,8 @@ type NotOurs struct {
 }
 
 func (e *NotOurs) Error() string {
-	return fmt.Sprintf("cluster %s: %s was not deleted, because %s no longer manages it (current managers: %s); if it is not needed, "+
-		"delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
+	return fmt.Sprintf("cluster %s: %s was not deleted, because %s no longer manages it (current managers: %s). If the object is not "+
+		"needed, delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
 		cmp.Or(regions.OneLine(strings.Join(e.Managers, ", ")), "none"))
 }
 

@@ -61,7 +61,7 @@ func (s credentialStore) Grant(ctx context.Context, scope Scope, endpoint Endpoi
 func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint Endpoint) (string, error) {
 	shared := regions.NameServerName(scope.Deployment)
 	if endpoint.Server == "" {
-		return "", fmt.Errorf("cluster %s: request a token for ServiceAccount/%s/%s: the API server address is unknown", s.name,
+		return "", fmt.Errorf("cluster %s: cannot request a token for ServiceAccount/%s/%s: the API server address is unknown", s.name,
 			scope.Namespace, shared)
 	}
 	if scope.Holder == "" {
@@ -69,8 +69,8 @@ func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint E
 	}
 	err := s.ensure(ctx, scope, regions.HolderObjects(scope.Deployment, scope.Namespace, scope.Holder))
 	if apierrors.IsForbidden(err) {
-		s.log.WarnContext(ctx, "issuing a DNS server token for the ServiceAccount shared by all clusters, so it cannot be revoked "+
-			"individually; `quorate rbac --mode apply` prints the permissions needed for per-cluster ServiceAccounts",
+		s.log.WarnContext(ctx, "issuing a DNS server token for the ServiceAccount shared by all clusters, so the token cannot be "+
+			"revoked individually. `quorate rbac --mode apply` prints the permissions needed for per-cluster ServiceAccounts",
 			"cluster", s.name, "watcher", scope.Holder, "error", err)
 		return shared, nil
 	}

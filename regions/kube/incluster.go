@@ -24,7 +24,7 @@ const (
 func InCluster(name string, opts Options) (*Cluster, error) {
 	config, err := rest.InClusterConfig()
 	if err != nil {
-		return nil, fmt.Errorf("cluster %s: load the pod's ServiceAccount credentials: %w (when running outside a pod, pass "+
+		return nil, fmt.Errorf("cluster %s: cannot load the pod's ServiceAccount credentials: %w (when running outside a pod, pass "+
 			"--kubeconfig)", name, err)
 	}
 	return watchful(config, name, opts.withDefaults())

@@ -41,7 +41,7 @@ func (k keptDisks) RetainVolume(ctx context.Context, scope Scope, disk regions.G
 		}
 		text, err := json.Marshal(note)
 		if err != nil {
-			return fmt.Errorf("cluster %s: encode the retention annotation for PVC %s: %w", k.name, disk.Claim, err)
+			return fmt.Errorf("cluster %s: cannot encode the retention annotation for PVC %s: %w", k.name, disk.Claim, err)
 		}
 		spec := fields{reclaimField: corev1.PersistentVolumeReclaimRetain}
 		if _, err := k.patchVolume(ctx, d.volume, fields{keptAnnotation: string(text)}, spec); err != nil {
@@ -89,7 +89,7 @@ func (k keptDisks) KeepVolume(ctx context.Context, scope Scope, disk regions.Giv
 		}
 		if kept != nil && kept.Spec.VolumeName != disk.Volume {
 			return fmt.Errorf("cluster %s: cannot create PVC %s to retain PersistentVolume/%s, because a PVC with that name exists for "+
-				"another PV: delete that PVC, then re-run the command", k.name, disk.KeptName(), disk.Volume)
+				"another PV. Delete the existing PVC, then re-run the command", k.name, disk.KeptName(), disk.Volume)
 		}
 		if d.held() {
 			spec := fields{reclaimField: corev1.PersistentVolumeReclaimRetain, "claimRef": claimRef(disk.KeptName(), nil)}
@@ -165,9 +165,9 @@ func (k keptDisks) find(ctx context.Context, scope Scope, disk regions.GivenUp) 
 }
 
 func (k keptDisks) strange(scope Scope, disk regions.GivenUp) error {
-	return fmt.Errorf("cluster %s: PVC %s is recorded for replica %s, but does not belong to that replica and was not changed; remove "+
-		"the entry from ConfigMap/%s/%s", k.name, regions.InLine(disk.Claim), regions.InLine(disk.Replica.String()), scope.Namespace,
-		regions.RecordName(scope.Deployment))
+	return fmt.Errorf("cluster %s: PVC %s is recorded for replica %s, but does not belong to that replica and was not changed. Remove "+
+		"the PVC's entry from ConfigMap/%s/%s", k.name, regions.InLine(disk.Claim), regions.InLine(disk.Replica.String()),
+		scope.Namespace, regions.RecordName(scope.Deployment))
 }
 
 func (k keptDisks) notYet(d foundDisk, why string) error {

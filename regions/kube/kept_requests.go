@@ -68,7 +68,7 @@ func (k keptDisks) patchVolume(
 	metadata := fields{"resourceVersion": seen.ResourceVersion, "annotations": annotations}
 	patch, err := json.Marshal(fields{"metadata": metadata, "spec": spec})
 	if err != nil {
-		return nil, fmt.Errorf("cluster %s: encode the patch of %s: %w", k.name, ref, err)
+		return nil, fmt.Errorf("cluster %s: cannot encode the patch of %s: %w", k.name, ref, err)
 	}
 	err = k.request(ctx, "patch "+ref.String(), func(ctx context.Context) (err error) {
 		patched, err = k.clientset.CoreV1().PersistentVolumes().Patch(ctx, seen.Name, types.MergePatchType, patch,

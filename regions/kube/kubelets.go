@@ -59,7 +59,7 @@ func (k kubelets) summary(ctx context.Context, node string, into *summary) error
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, ask.URL().String(), http.NoBody)
 	if err != nil {
-		return fmt.Errorf("query the kubelet: %w", err)
+		return fmt.Errorf("cannot query the kubelet: %w", err)
 	}
 	client := *k.http
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -157,7 +157,7 @@ func (m *Mounted) entryOf(config *clientcmdapi.Config, name string) (*entry, err
 	out.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name}
 	encoded, err := json.Marshal(out.Clusters[name])
 	if err != nil {
-		return nil, fmt.Errorf("encode the kubeconfig entry: %w", err)
+		return nil, fmt.Errorf("cannot encode the kubeconfig entry: %w", err)
 	}
 	return &entry{config: out, digest: sha256.Sum256(encoded)}, nil
 }

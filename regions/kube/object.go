@@ -97,11 +97,11 @@ func (o objects) mapping(ctx context.Context, kind schema.GroupVersionKind) (*me
 func canonical(object map[string]any) (*unstructured.Unstructured, error) {
 	encoded, err := json.Marshal(object)
 	if err != nil {
-		return nil, fmt.Errorf("encode an object: %w", err)
+		return nil, fmt.Errorf("cannot encode an object: %w", err)
 	}
 	out := &unstructured.Unstructured{}
 	if err := json.Unmarshal(encoded, &out.Object); err != nil {
-		return nil, fmt.Errorf("decode an object: %w", err)
+		return nil, fmt.Errorf("cannot decode an object: %w", err)
 	}
 	if out.GetKind() == "" || out.GetName() == "" {
 		return nil, fmt.Errorf("an object has no kind or no name (kind %q, name %q)", out.GetKind(), out.GetName())

@@ -77,10 +77,10 @@ func Open(kubeconfig string, contexts map[string]string, opts Options) (map[stri
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
 	raw, err := rules.Load()
 	if err != nil {
-		return nil, fmt.Errorf("read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
+		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
 	}
 	if gone := missingFiles(rules.GetLoadingPrecedence()); len(raw.Contexts) == 0 && len(gone) > 0 {
-		return nil, fmt.Errorf("read kubeconfig: file not found: %s", strings.Join(gone, ", "))
+		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(gone, ", "))
 	}
 	masker, err := newMasker(opts.Random)
 	if err != nil {

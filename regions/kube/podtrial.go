@@ -129,7 +129,7 @@ func (c comparison) demandsNothing(ctx context.Context, name string) error {
 }
 
 // errOwnLevel is why the one namespace that always exists says nothing about others.
-var errOwnLevel = notTried("the deployment's namespace does not exist yet, and namespace default cannot be used for the check because " +
+var errOwnLevel = notTried("the database's namespace does not exist yet, and namespace \"default\" cannot be used for the check because " +
 	"it sets its own Pod Security level")
 
 type notTried string

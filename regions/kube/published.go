@@ -32,7 +32,7 @@ type published struct {
 func (s credentialStore) publish(ctx context.Context, scope Scope, present *credentials, now time.Time) error {
 	data, err := json.Marshal(published{Seen: now.UTC().Truncate(time.Second), Credentials: present.notes})
 	if err != nil {
-		return fmt.Errorf("cluster %s: encode credential metadata: %w", s.name, err)
+		return fmt.Errorf("cluster %s: cannot encode credential metadata: %w", s.name, err)
 	}
 	t, err := s.target(ctx, map[string]any{
 		"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]any{publishedKey: string(data)}, "metadata": map[string]any{

@@ -76,7 +76,7 @@ func (r records) editRecord(ctx context.Context, namespace, deployment string, e
 	}
 	data, err := encodeRecord(record, stored.Data)
 	if err != nil {
-		return fmt.Errorf("cluster %s: encode the state ConfigMap of %s: %w", r.name, deployment, err)
+		return fmt.Errorf("cluster %s: cannot encode the state ConfigMap of %s: %w", r.name, deployment, err)
 	}
 	topologies := string(stored.BinaryData[keyTopologies]) != string(record.Topologies)
 	if stored.ResourceVersion != "" && maps.Equal(data, stored.Data) && !topologies {

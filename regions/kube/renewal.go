@@ -182,7 +182,7 @@ func (r *Renewal) store(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("cluster %s: update Secret/%s/%s: too many conflicts: %w", r.own.name, r.scope.Namespace,
+	return fmt.Errorf("cluster %s: cannot update Secret/%s/%s: too many conflicts: %w", r.own.name, r.scope.Namespace,
 		regions.CredentialsName(r.scope.Deployment), ErrChanged)
 }
 

@@ -35,7 +35,7 @@ func (r resizes) askFor(ctx context.Context, namespace string, seen regions.Clai
 		"metadata": fields{"uid": seen.UID}, "spec": fields{"resources": fields{"requests": fields{"storage": size}}},
 	})
 	if err != nil {
-		return fmt.Errorf("cluster %s: encode the patch of %s: %w", r.name, ref, err)
+		return fmt.Errorf("cluster %s: cannot encode the patch of %s: %w", r.name, ref, err)
 	}
 	return r.repeated(ctx, "patch "+ref.String(), func(ctx context.Context) error {
 		_, err := r.clientset.CoreV1().PersistentVolumeClaims(namespace).Patch(ctx, seen.Name, types.MergePatchType, patch,

@@ -96,7 +96,7 @@ func (s inspector) clock(ctx context.Context, now func() time.Time) (version str
 	}
 	address, _, err := rest.DefaultServerUrlFor(s.config)
 	if err != nil {
-		return version, 0, 0, fmt.Errorf("cluster %s: parse the API server address: %w", s.name, err)
+		return version, 0, 0, fmt.Errorf("cluster %s: cannot parse the API server address: %w", s.name, err)
 	}
 	err = s.read(ctx, "read the API server's clock", func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, address.JoinPath("version").String(), nil)
@@ -115,7 +115,7 @@ func (s inspector) clock(ctx context.Context, now func() time.Time) (version str
 		}
 		date, err := http.ParseTime(answer.Header.Get("Date"))
 		if err != nil {
-			return fmt.Errorf("parse the Date response header: %w", err)
+			return fmt.Errorf("cannot parse the Date response header: %w", err)
 		}
 		trip := after.Sub(before)
 		skew, within = date.Add(time.Second/2).Sub(before.Add(trip/2)), time.Second/2+trip/2

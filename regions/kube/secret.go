@@ -22,7 +22,7 @@ type masker struct{ key []byte }
 func newMasker(random io.Reader) (masker, error) {
 	key := make([]byte, sha256.Size)
 	if _, err := io.ReadFull(random, key); err != nil {
-		return masker{}, fmt.Errorf("generate the key for masking Secret values: %w", err)
+		return masker{}, fmt.Errorf("cannot generate the key for masking Secret values: %w", err)
 	}
 	return masker{key: key}, nil
 }
