@@ -11,7 +11,7 @@ import (
 // certify gives the replicas of every cluster the certificates that they need, before any of them starts or restarts.
 func certify(pic *picture, d *draft) {
 	if pic.Topology.Secure() && !regions.RequiresCertificates(pic.Topology) {
-		d.note("traffic between replicas is unencrypted, and clients can connect with or without a certificate: once all clients use " +
+		d.note("traffic between replicas is unencrypted, and clients can connect with or without a certificate. Once all clients use " +
 			"https, remove tls.certificates from the topology")
 	}
 	if pic.Topology.BringsCertificates() {
@@ -125,7 +125,7 @@ func replaceLost(pic *picture, d *draft, generation int) {
 func (s *site) unproven() bool { return s.state.Record.Trust.Unproven != "" }
 
 func unprovenStep(s *site, generation int) Step {
-	why := "run " + s.state.Record.Trust.Unproven + " stopped before verifying this"
+	why := "run " + s.state.Record.Trust.Unproven + " stopped before verifying the certificates"
 	return certificatesStep(s, "", "Verify that the replicas in "+s.name+" serve their new certificates", why, generation)
 }
 

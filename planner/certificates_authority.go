@@ -182,7 +182,7 @@ func refuseUnsigned(pic *picture, d *draft) {
 		noteLost(pic, d)
 	default:
 		if pic.CA.Unread != "" && (len(pic.certifiedClusters()) > 0 || pic.hadClients()) {
-			d.note("cannot check whether any cluster has the CA key, so applying this plan may fail with a lost CA key: " + pic.CA.Unread)
+			d.note("cannot check whether any cluster has the CA key (the apply may fail if the key is lost): " + pic.CA.Unread)
 		}
 	}
 }
@@ -192,8 +192,8 @@ func noteLost(pic *picture, d *draft) {
 	d.note("no cluster has the CA key: the replicas will trust both the current CA and a new CA. " + strings.Join(pic.CA.Trust.Told, "; "))
 	if without := pic.withoutKeys(); len(without) > 0 {
 		d.note(fmt.Sprintf("the private keys of the replicas in %s are also lost, so these replicas switch to certificates from the new "+
-			"CA immediately: clients that do not trust the new CA cannot connect to them, and new connections between replicas fail "+
-			"briefly while the certificates reload", strings.Join(without, ", ")))
+			"CA immediately. Clients that do not trust the new CA cannot connect to these replicas. New connections between replicas "+
+			"fail briefly while the certificates reload", strings.Join(without, ", ")))
 	}
 }
 
@@ -222,7 +222,7 @@ func RefusedCA(in Input) *Refusal {
 		return &Refusal{
 			Code: "ca-foreign", Message: fmt.Sprintf("the CA in Secret %s in %s is not the CA that the replicas trust (%s)", secret,
 				strings.Join(in.CA.KeptIn, ", "), told),
-			Hint: "restore the correct Secret from a backup; without a backup, delete the Secret in these clusters, then create a new " +
+			Hint: "restore the correct Secret from a backup. Without a backup, delete the Secret in these clusters, then create a new " +
 				"CA with `quorate certs rotate --ca`",
 		}
 	case signerGone:
@@ -264,8 +264,9 @@ func (in Input) refusedWhileLost(restore, told string) *Refusal {
 		return &Refusal{
 			Code: "ca-keyless", Hint: fmt.Sprintf("restore Secret %s in %s from a backup; without a backup, %s",
 				regions.CertificatesName(in.Topology.Metadata.Name), strings.Join(without, ", "), afresh),
-			Message: fmt.Sprintf("the CA key and the private keys of the replicas in %s are lost, and this database loads trusted CAs "+
-				"only at startup: after a CA rotation, the replicas would reject each other's certificates", strings.Join(without, ", ")),
+			Message: fmt.Sprintf("the CA key and the private keys of the replicas in %s are lost. After a CA rotation the replicas "+
+				"would reject each other's certificates, because this database loads trusted CAs only at startup", strings.Join(without,
+				", ")),
 		}
 	}
 	return nil

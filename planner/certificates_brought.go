@@ -45,8 +45,8 @@ func refuseUnfit(pic *picture, d *draft) {
 		for _, why := range UnfitCertificates(pic.Topology, pic.slots, s.name, pic.answers, pic.Now) {
 			hint := renewalHint(pic, s)
 			if strings.Contains(why, certificates.IncompleteChain) {
-				hint = "each certificate file needs the certificate followed by its intermediate CAs, and ca.crt needs the root CA; " +
-					"correct the Secret or its issuer, then re-run"
+				hint = "correct the Secret or its issuer, then re-run. Each certificate file needs the certificate followed by its " +
+					"intermediate CAs, and ca.crt needs the root CA"
 			}
 			d.refuse(Refusal{Code: "certificates-unfit", Cluster: s.name, Message: s.name + ": " + why, Hint: hint})
 		}
@@ -130,7 +130,8 @@ func refuseUnhanded(pic *picture, d *draft) {
 		d.refuse(Refusal{
 			Code: "issuer-changed", Cluster: s.name,
 			Message: s.name + ": renewed certificates have not been distributed yet, and some replicas may not trust their CA",
-			Hint:    "keep tls.handOn: " + regions.HandOnEnabled + " and run `quorate certs renew`; then remove tls.handOn",
+			Hint: "keep `tls.handOn: " + regions.HandOnEnabled + "` in the topology and run `quorate certs renew` to distribute the " +
+				"certificates. Then remove tls.handOn",
 		})
 	}
 }

@@ -27,9 +27,10 @@ func noteAuthorityEnds(pic *picture, d *draft) {
 func RenewsItself(t *regions.Topology, states []regions.ClusterState) string {
 	for _, s := range states {
 		if certs := s.Certificates; certs != nil && certs.RenewsItself != "" && !regions.HandsOn(t) {
-			return fmt.Sprintf("cert-manager automatically renews the CA of %s (Certificate %s) with a new key: replicas will reject "+
-				"certificates from the renewed CA until you run `quorate apply`. Set tls.handOn: %s so that replicas trust the new CA "+
-				"first, or set privateKey.rotationPolicy: Never in that Certificate", s.Cluster, certs.RenewsItself, regions.HandOnEnabled)
+			return fmt.Sprintf("cert-manager automatically renews the CA of %s (Certificate %s) with a new key. Replicas will reject "+
+				"certificates from the renewed CA until you run `quorate apply`. To prevent this, set `tls.handOn: %s` in the topology "+
+				"(replicas then trust the new CA first), or set `privateKey.rotationPolicy: Never` in the Certificate", s.Cluster,
+				certs.RenewsItself, regions.HandOnEnabled)
 		}
 	}
 	return ""

@@ -73,7 +73,7 @@ func (i issuance) restartsToTrust(changed bool) bool {
 func (i issuance) trustDue(s *site) string {
 	switch {
 	case s.unproven():
-		return "run " + s.state.Record.Trust.Unproven + " stopped before verifying that the replicas loaded it"
+		return "run " + s.state.Record.Trust.Unproven + " stopped before verifying that the replicas loaded the trust bundle"
 	case i.awaited:
 		return "new certificates are being issued"
 	case certificates.TrustChanged(i.Topology, s.name, i.answers):
@@ -199,7 +199,7 @@ func shortLived(t *regions.Topology, state regions.ClusterState, all []regions.C
 	if first.At.IsZero() || first.At.Sub(begins) >= certificates.LeastHandedOn {
 		return ""
 	}
-	of := "the first"
+	of := "the earliest certificate"
 	if first.Authority != "" {
 		of = "CA " + regions.InLine(first.Authority)
 	}

@@ -19,7 +19,7 @@ func SpaceAsks(in Input) *kustomize.Space {
 
 // FullText says that the database takes no writes for lack of space, and what to do.
 func FullText(how kustomize.Space) string {
-	return fmt.Sprintf("the data quota is exhausted (alarm %s); raise %s or free space as shown by `quorate status`, then run `quorate "+
+	return fmt.Sprintf("the data quota is exhausted (alarm %s). Raise %s or free space as shown by `quorate status`, then run `quorate "+
 		"apply` to disarm the alarm", how.WayOut.Alarm, how.WayOut.Field)
 }
 
@@ -136,7 +136,7 @@ func checkQuota(pic *picture, d *draft) {
 		d.note("this plan lowers the data quota, but the members' data sizes are unknown: if any member exceeds the new quota, the " +
 			"database rejects all writes")
 	case isFull(pic) && len(tight) > 0 && len(changes) == 0:
-		d.note("the database is rejecting writes, so no healthy replica is restarted: " + FullText(*how))
+		d.note("no healthy replica is restarted while the database is rejecting writes: " + FullText(*how))
 	}
 }
 

@@ -85,7 +85,7 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 				Code: "volumes-go", Cluster: p.site.name,
 				Message: fmt.Sprintf("%s: deleting StatefulSet %s would also delete its PVCs "+
 					"(persistentVolumeClaimRetentionPolicy.whenDeleted)", p.site.name, p.name),
-				Hint: "set whenDeleted to Retain and apply the change; or, to delete the data too, add --delete-data " +
+				Hint: "to keep the data, set whenDeleted to Retain and apply the change. To delete the data too, add --delete-data " +
 					d.plan.Deployment,
 			})
 		}
@@ -96,11 +96,11 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 func awayHint(pic *picture, p *Plan) string {
 	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 {
 		c, _ := pic.Topology.ClusterByName(going[0])
-		return fmt.Sprintf("re-run the command, which waits for the namespace deletion; if the deletion is stuck, see why: kubectl "+
+		return fmt.Sprintf("re-run the command, which waits for the namespace deletion. If the deletion is stuck, see why: kubectl "+
 			"--context %s describe namespace %s", ShellWord(c.Context), c.Namespace)
 	}
-	return "wait until the cluster is reachable; or, if it is permanently lost, remove it from the topology, lower spec.survive to a " +
-		"goal that the remaining clusters can meet, and re-run the command"
+	return "wait until the cluster is reachable. If the cluster is permanently lost, remove it from the topology and lower spec.survive " +
+		"to a goal that the remaining clusters can meet. Then re-run the command"
 }
 
 // stopAll ends the replicas of all clusters at once: most databases cannot serve with only one of them left, which would wait
@@ -116,8 +116,8 @@ func (d *draft) stopAll(pic *picture) {
 			summary = "Wait for StatefulSet deletion in " + s.name
 		}
 		for _, name := range s.state.Ending {
-			d.note(fmt.Sprintf("%s: StatefulSet %s is already being deleted, and the run waits for that; if the deletion is stuck, "+
-				"check its finalizers: kubectl --context %s -n %s get statefulset %s -o yaml", s.name, name,
+			d.note(fmt.Sprintf("%s: StatefulSet %s is already being deleted, and quorate waits for the deletion to finish. If the "+
+				"deletion is stuck, check its finalizers: kubectl --context %s -n %s get statefulset %s -o yaml", s.name, name,
 				ShellWord(s.cluster.Context), s.cluster.Namespace, name))
 		}
 		d.goes(s, refs)

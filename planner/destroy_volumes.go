@@ -11,14 +11,14 @@ import (
 // deletableVolumes returns the retained PVs that `destroy --delete-data` deletes in a cluster, and names those that it cannot.
 func (d *draft) deletableVolumes(s *site) []regions.KeptDisk {
 	if slices.Contains(s.state.NotLooked, regions.NotLookedVolumeList) {
-		d.note(s.name + ": no permission to list PersistentVolumes, so retained PVs without a PVC were found only if the state ConfigMap " +
-			"names them")
+		d.note(s.name + ": no permission to list PersistentVolumes. A retained PV that has no PVC is missed unless the state ConfigMap " +
+			"lists it")
 	}
 	var out []regions.KeptDisk
 	for _, disk := range slices.Concat(regions.Aside(s.state), regions.HalfKept(s.state)) {
 		switch volume := regions.InLine(disk.Volume); {
 		case disk.Unverified:
-			d.note(fmt.Sprintf("%s: PV %s may still be retained and is not deleted: no permission to read it", s.name, volume))
+			d.note(fmt.Sprintf("%s: no permission to read PV %s, so it is not deleted and may still exist", s.name, volume))
 		case disk.Unbound && disk.Reclaim == regions.Retain:
 			d.note(fmt.Sprintf("%s: PV %s is not deleted, because its original reclaim policy is Retain: delete it and its disk manually",
 				s.name, volume))
@@ -56,8 +56,8 @@ func noteRemovedClusters(pic *picture, d *draft) {
 		if len(volumes) > 0 {
 			what = "it had these retained PVs at its removal: " + strings.Join(volumes, ", ")
 		}
-		d.note(fmt.Sprintf("no data is deleted in removed cluster %s (context %s, namespace %s); %s. Run `quorate volumes` now "+
-			"and save its cleanup commands: destroy deletes the record of this cluster", c.Name,
+		d.note(fmt.Sprintf("no data is deleted in removed cluster %s (context %s, namespace %s); %s. Run `quorate volumes` now and save "+
+			"the cleanup commands that it prints: after the destroy, quorate can no longer list this cluster's volumes", c.Name,
 			ShellWord(regions.InLine(c.Context)), c.Namespace, what))
 	}
 }

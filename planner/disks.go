@@ -82,7 +82,7 @@ func (d *draft) mayRepair(due outdated) []stuckReplica {
 	return out
 }
 
-const waitsForDisk = "a replica with a terminating or lost PVC is down, and must be repaired explicitly first"
+const waitsForDisk = "a replica whose PVC is terminating or lost is down, and quorate does not repair it automatically"
 
 // atRisk reports whether a replica of the pool would lose its disk with its pod.
 func (p *pool) atRisk() bool {
@@ -240,15 +240,15 @@ func refuseDestroyedDisks(pic *picture, d *draft) {
 		ids := slices.DeleteFunc(s.atRisk(), func(id regions.ReplicaID) bool {
 			retained := IsRetainedByMove(s.state, id)
 			if retained {
-				d.note(fmt.Sprintf("an unfinished operation has deleted the PVC of %s: its PV stays retained (`quorate volumes`), but the "+
-					"replica will not start with it again", id))
+				d.note(fmt.Sprintf("an unfinished operation has deleted the PVC of %s. The PV is retained (see `quorate volumes`), but "+
+					"a reinstalled replica will not mount that PV", id))
 			}
 			return retained
 		})
 		if len(ids) > 0 {
 			d.refuse(Refusal{
 				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + "; destroy would not preserve this data",
-				Hint: wayOn(pic, s, ids) + "; or, to delete the data too, add --delete-data " + d.plan.Deployment,
+				Hint: wayOn(pic, s, ids) + ". Alternatively, to delete the data too, add --delete-data " + d.plan.Deployment,
 			})
 		}
 	}

@@ -49,8 +49,8 @@ func (r Drill) refuseCut(pic *picture, d *draft) {
 		FaultIsolate: hooks.Serves != nil, FaultNames: hooks.Gate != nil, FaultAPI: hooks.Connects != nil,
 	}; !seen[r.Fault] {
 		d.refuse(Refusal{
-			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile " + pic.Profile.Name + " has no probe " +
-				"that detects the failure",
+			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile \"" + pic.Profile.Name +
+				"\" has no probe that detects the failure",
 			Hint: "use the region-loss drill instead",
 		})
 	}

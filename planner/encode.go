@@ -20,7 +20,7 @@ func Encode(p *Plan) ([]byte, error) {
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	if err := enc.Encode(p); err != nil {
-		return nil, fmt.Errorf("encode plan of %s: %w", p.Deployment, err)
+		return nil, fmt.Errorf("cannot encode the plan of %s: %w", p.Deployment, err)
 	}
 	return buf.Bytes(), nil
 }
@@ -32,17 +32,17 @@ func Decode(data []byte) (*Plan, error) {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber() // a number stays as it was written
 	if err := dec.Decode(&p); err != nil {
-		return nil, fmt.Errorf("decode plan: %w", err)
+		return nil, fmt.Errorf("cannot decode plan: %w", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("decode plan: unexpected data after the JSON document")
+		return nil, errors.New("cannot decode plan: unexpected data after the JSON document")
 	}
 	major, _, _ := strings.Cut(p.FormatVersion, ".")
 	if major != "1" {
-		return nil, fmt.Errorf("decode plan: unsupported format version %q (this version of quorate reads 1.x)", p.FormatVersion)
+		return nil, fmt.Errorf("cannot decode plan: unsupported format version %q (this version of quorate reads 1.x)", p.FormatVersion)
 	}
 	if err := checkSteps(p.Steps); err != nil {
-		return nil, fmt.Errorf("decode plan of %s: %w", p.Deployment, err)
+		return nil, fmt.Errorf("cannot decode plan of %s: %w", p.Deployment, err)
 	}
 	return &p, nil
 }

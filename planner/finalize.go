@@ -97,8 +97,8 @@ func keepVersion(pic *picture, d *draft) {
 	} else if record == nil && pic.lagsBehind(from) {
 		d.refuse(Refusal{
 			Code: "not-finalized",
-			Message: fmt.Sprintf("the upgrade to %s was never finalized, so the data is still at version %s, which later releases "+
-				"cannot read", from, pic.DataVersion),
+			Message: fmt.Sprintf("the upgrade to %s was never finalized, so the data is still at version %s. Releases after %s cannot "+
+				"read that data version", from, pic.DataVersion, from),
 			Hint: "finalize that upgrade first: quorate finalize",
 		})
 	}

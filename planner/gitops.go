@@ -41,7 +41,7 @@ func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
 	case !scaleInProtected(pic):
 		noteOnce(d, danger+"; "+suspendAdvice(controller))
 	case len(pic.Returns) > 0 || slices.ContainsFunc(pic.pools(), isStatefulSetMissing):
-		d.putOffUntil(step, controller+" manages this StatefulSet, and can terminate replicas if it is deleted",
+		d.putOffUntil(step, controller+" manages this StatefulSet, and could terminate replicas while quorate recreates the StatefulSet",
 			"you have suspended GitOps reconciliation (then add --gitops-suspended)")
 		return false
 	case !slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Message == danger }):
@@ -62,8 +62,8 @@ func suspendAdvice(controller string) string {
 	if controller == "Flux" {
 		return "suspend reconciliation before committing the new size (`flux suspend kustomization NAME`), and never set `force: true`"
 	}
-	return "suspend reconciliation first (`argocd app set NAME --sync-policy manual`; an ApplicationSet reverts that unless its " +
-		"ignoreApplicationDifferences lists /spec/syncPolicy)"
+	return "suspend reconciliation first with `argocd app set NAME --sync-policy manual` (if an ApplicationSet owns the Application, " +
+		"also list /spec/syncPolicy in its ignoreApplicationDifferences)"
 }
 
 func noteOnce(d *draft, text string) {

@@ -85,16 +85,17 @@ const InfeasibleSizeHint = "set a size in the topology that the driver supports 
 
 // InfeasibleSizeAdvice returns the next step after a CSI driver has rejected a size as infeasible.
 func InfeasibleSizeAdvice() string {
-	return "set a size in the topology that the driver supports and run `quorate apply`; or fix the cause, wait up to five minutes for " +
-		"the resizer to retry, and re-run; or " + newDisksWay
+	return "set a size in the topology that the driver supports and run `quorate apply`. Or fix the driver's error, wait up to five " +
+		"minutes for the resizer to retry, and re-run. Or " + newDisksWay
 }
 
 // rejectedResizeHint returns the next step after the API server has rejected the dry run of a PVC patch.
 func rejectedResizeHint(v regions.Volume, answer string) string {
 	switch {
 	case strings.Contains(answer, "can not be less than previous value"): // without the feature gate RecoverVolumeExpansionFailure
-		return fmt.Sprintf("lowering a PVC's request needs Kubernetes 1.32 or later: set the size back to %s and fix the driver's error, "+
-			"or to %s to stop expanding; or %s", regions.InLine(v.Claim.Size), regions.InLine(v.Claim.Capacity), newDisksWay)
+		return fmt.Sprintf("lowering a PVC's request needs Kubernetes 1.32 or later. To retry the expansion, set the size back to %s "+
+			"and fix the driver's error. To stop expanding, set the size to %s. Or %s", regions.InLine(v.Claim.Size),
+			regions.InLine(v.Claim.Capacity), newDisksWay)
 	case strings.Contains(answer, "must support resize"): // the admission plugin PersistentVolumeClaimResize
 		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + regions.InLine(v.Claim.Class) +
 			"; or " + newDisksWay

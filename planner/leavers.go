@@ -138,8 +138,8 @@ func refuseLeavers(pic *picture, d *draft) {
 func refuseUnknownClusters(pic *picture, d *draft) {
 	dropped := regions.Dropped(pic.wide, pic.answers)
 	for _, name := range slices.Sorted(maps.Keys(dropped)) {
-		hint := "add the cluster back to the topology and apply: the state ConfigMaps disagree on its context or namespace. You can " +
-			"remove it after that run"
+		hint := "add the cluster back to the topology and run `quorate apply`, then remove the cluster again. The state ConfigMaps " +
+			"currently disagree on its context or namespace"
 		if i := slices.IndexFunc(pic.answers, func(s regions.ClusterState) bool { return s.UID != "" && s.UID == dropped[name] }); i >= 0 {
 			hint = fmt.Sprintf("the topology calls this cluster %s: rename it back to %s, because the replicas' DNS names contain the "+
 				"cluster name", pic.answers[i].Cluster, name)
@@ -156,16 +156,16 @@ func refuseUnknownClusters(pic *picture, d *draft) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(tell)) {
-		d.note(fmt.Sprintf("cluster %q is missing from the topology, and is recorded only in the state ConfigMap in %s: if it has "+
-			"replicas of %s, add it back to the topology", name, enumerate(tell[name]), d.plan.Deployment))
+		d.note(fmt.Sprintf("cluster %q is missing from the topology, and is recorded only in the state ConfigMap in %s. If cluster %q "+
+			"has replicas of %s, add it back to the topology", name, enumerate(tell[name]), name, d.plan.Deployment))
 	}
 }
 
 // noteDropped names the clusters in which a plan that destroys the deployment leaves it: only those are touched that the file names.
 func noteDropped(pic *picture, d *draft) {
 	for _, name := range slices.Sorted(maps.Keys(regions.Dropped(pic.wide, pic.answers))) {
-		d.note(fmt.Sprintf("cluster %q is part of deployment %s, but is missing from the topology: nothing is deleted there unless you "+
-			"add it back", name, d.plan.Deployment))
+		d.note(fmt.Sprintf("cluster %q is part of deployment %s, but is missing from the topology. Nothing is deleted in that cluster "+
+			"unless you add it back to the topology", name, d.plan.Deployment))
 	}
 }
 

@@ -35,7 +35,7 @@ func checkLocality(pic *picture, d *draft, s *site) {
 		d.refuse(Refusal{
 			Code: "zone-label-missing", Cluster: s.name,
 			Message: fmt.Sprintf("%s: nodes without label topology.kubernetes.io/zone: %s", s.name, strings.Join(unlabelled, ", ")),
-			Hint:    "label the nodes; a replica on one of them would start without a zone",
+			Hint:    "label the nodes: a replica on an unlabelled node would start without an availability zone",
 		})
 	}
 	noteZones(d, s)
@@ -47,15 +47,14 @@ func checkVersion(d *draft, s *site) {
 	case regions.IsBeforeZoneCopy(version):
 		d.refuse(Refusal{
 			Code: "server-too-old", Cluster: s.name,
-			Message: fmt.Sprintf("%s runs Kubernetes %s, but locality.zone podLabel needs %s or newer (KEP-4742): older versions do not "+
-				"copy a node's zone label to its pods, so every replica would start without a zone", s.name, version,
+			Message: fmt.Sprintf("%s runs Kubernetes %s, but `locality.zone: podLabel` needs %s or newer (KEP-4742). Older versions do "+
+				"not copy a node's zone label to its pods, so every replica would start without a zone", s.name, version,
 				regions.ZoneCopyVersion),
 			Hint: "upgrade the cluster, or " + s.otherLocality(),
 		})
 	case !semver.IsValid(version) && s.state.ZoneCopy == "":
-		d.note(fmt.Sprintf("%s: quorate could not read the server version %q; check that it is Kubernetes %s or newer, since replicas "+
-			"would start without a zone on an older one (KEP-4742)",
-			s.name, version, regions.ZoneCopyVersion))
+		d.note(fmt.Sprintf("%s: quorate could not read the server version %q. Check that the cluster runs Kubernetes %s or newer: on "+
+			"older versions, replicas would start without a zone (KEP-4742)", s.name, version, regions.ZoneCopyVersion))
 	}
 }
 
@@ -67,11 +66,10 @@ func checkZoneCopy(d *draft, s *site) {
 	case state.ZoneCopy == regions.ZoneNotCopied:
 		d.refuse(Refusal{
 			Code: "zone-not-copied", Cluster: s.name,
-			Message: fmt.Sprintf("%s: the API server (%s) does not copy the zone of a node to its pods, but locality.zone podLabel needs "+
-				"that (KEP-4742): feature gate PodTopologyLabelsAdmission or admission plugin PodTopologyLabels is off, and every "+
-				"replica would start without a zone",
-				s.name, cmp.Or(state.ServerVersion, "unknown version")),
-			Hint: "enable both in the API server, or " + s.otherLocality(),
+			Message: fmt.Sprintf("%s: the API server (%s) does not copy the zone of a node to its pods, so every replica would start "+
+				"without a zone. `locality.zone: podLabel` needs feature gate PodTopologyLabelsAdmission and admission plugin "+
+				"PodTopologyLabels (KEP-4742)", s.name, cmp.Or(state.ServerVersion, "unknown version")),
+			Hint: "enable the feature gate and the admission plugin in the API server, or " + s.otherLocality(),
 		})
 	case state.ZoneCopyUnknown != "":
 		d.note(fmt.Sprintf("%s: cannot determine whether the API server copies node zone labels to pods (%s); Kubernetes %s and later "+
@@ -82,7 +80,8 @@ func checkZoneCopy(d *draft, s *site) {
 // otherLocality says what to write instead of podLabel.
 func (s *site) otherLocality() string {
 	if s.state.Record.Exists || len(s.state.StatefulSets) > 0 {
-		return "set locality.zone to none; statefulSetPerZone would rename every pod, so it is only for a first installation"
+		return "set `locality.zone: none` (statefulSetPerZone would rename every pod, so it can only be chosen before the first " +
+			"installation)"
 	}
 	return "set locality: {zone: statefulSetPerZone} before the first installation: it determines the pod names and cannot be changed later"
 }

@@ -85,7 +85,7 @@ func awaitData(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	if down {
 		d.link(Step{
 			ID: "recovered", Kind: KindWait, Summary: "Wait for " + id.String() + " to become ready",
-			Why:     "none of its PVCs is being deleted any more",
+			Why:     "none of the replica's PVCs is being deleted any more",
 			Payload: Payload{Condition: ConditionReady, Targets: []regions.ReplicaID{id}, LoseDisk: true},
 		})
 		d.recovered(id)

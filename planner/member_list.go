@@ -131,8 +131,8 @@ func refuseOtherFounders(pic *picture, d *draft) {
 				Code: codeMembersChanged, Cluster: s.name,
 				Message: fmt.Sprintf("%s: bootstrap has already started with members %s, but the topology lists different replicas",
 					s.name, joinIDs(founders)),
-				Hint: "restore the previous clusters and replica counts in the topology and finish the installation; change them " +
-					"afterwards",
+				Hint: "restore the previous clusters and replica counts in the topology and finish the installation. Change clusters or " +
+					"replica counts only after that",
 			})
 			return
 		}
@@ -151,14 +151,14 @@ func (p *pool) readsList(deployment string) bool {
 // offerDynamic offers that line if the plan restarts every replica anyway, and warns if the deployment has had it.
 func offerDynamic(pic *picture, d *draft) {
 	if pic.Topology.DeclaresMembers() && slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.readsList(d.plan.Deployment) }) {
-		d.note("the deployment runs with " + dynamicLine + ", but this plan reverts to static membership: replicas with empty volumes " +
-			"could then bootstrap a second database. Unless this is intended, add that line under spec and apply")
+		d.note("the deployment runs with " + dynamicLine + ", but this plan reverts to static membership. Replicas with empty volumes " +
+			"could then bootstrap a second database. Unless this is intended, add " + dynamicLine + " under spec and apply")
 		return
 	}
 	if pic.Topology.DeclaresMembers() && pic.Topology.Spec.Base == "" && !pic.GoesBack && len(d.plan.Refusals) == 0 &&
 		len(outdatedReplicas(pic).update) == len(pic.wanted()) {
-		d.note("this plan restarts every replica anyway, so consider adding " + dynamicLine + " under spec: it lets you add, remove and " +
-			"replace members, and prevents replicas with empty volumes from bootstrapping a second database")
+		d.note("this plan restarts every replica anyway, so consider adding " + dynamicLine + " under spec. This setting lets you add, " +
+			"remove and replace members, and prevents replicas with empty volumes from bootstrapping a second database")
 	}
 }
 

@@ -25,8 +25,8 @@ func noteUnfinished(d *draft, s *site) {
 		if p.live == nil || p.templateChanged || len(p.outdated()) == 0 {
 			continue
 		}
-		d.note(fmt.Sprintf("%s: StatefulSet %s has a pod template that %s not run yet: either an update was interrupted, or the "+
-			"template was changed outside quorate; each step's reason shows the difference", s.name, p.name, doNot(len(p.outdated()))))
+		d.note(fmt.Sprintf("%s: StatefulSet %s has a pod template that %s not run yet. Either an update was interrupted, or the "+
+			"template was changed outside quorate. The update steps show which fields differ", s.name, p.name, doNot(len(p.outdated()))))
 	}
 }
 
@@ -37,7 +37,7 @@ func noteReleased(d *draft, s *site) {
 		case !p.released():
 		case p.leftAlone:
 			d.note(fmt.Sprintf("%s: the partition of StatefulSet %s is released, so Kubernetes restarts its pods whenever the pod "+
-				"template changes; to pin it again: quorate release --undo %s", s.name, p.name, s.name))
+				"template changes. To pin the partition again: quorate release --undo %s", s.name, p.name, s.name))
 		default:
 			d.note(fmt.Sprintf("%s: the partition of StatefulSet %s was released, but this plan changes the StatefulSet: quorate pins "+
 				"the partition again and leaves it pinned", s.name, p.name))
@@ -110,8 +110,8 @@ func noteRemoved(pic *picture, d *draft, s *site) {
 // noteLeft notes which values of the overlay are not applied because another manager owns the field.
 func noteLeft(d *draft, s *site, o regions.ObjectState) {
 	for _, l := range o.Left {
-		d.note(fmt.Sprintf("%s: %s: %s keeps the value set by field manager %q%s: quorate does not overwrite namespace labels or "+
-			"annotations of other managers; to use your value, set it on the namespace directly", s.name, o.Ref, l.Field, l.Manager,
+		d.note(fmt.Sprintf("%s: %s: %s keeps the value set by field manager %q%s. quorate does not overwrite namespace labels or "+
+			"annotations of other managers. To use your value, set it on the namespace directly", s.name, o.Ref, l.Field, l.Manager,
 			since(o.Left, l.Manager)))
 	}
 }

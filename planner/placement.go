@@ -90,8 +90,9 @@ func noteRules(pic *picture, d *draft) {
 		return
 	}
 	if stuck := unplaceable(pic); len(stuck) > 0 {
-		d.note("the database cannot tolerate the loss of a region, and the run does not wait for data to rebalance, because " +
-			strings.Join(stuck, "; ") + ": change the replication settings in the database, or the number of replicas")
+		d.note("the database cannot tolerate the loss of a region, because " + strings.Join(stuck,
+			"; ") + ". This run does not wait for data to rebalance. Change the replication settings in the database, or the number of " +
+			"replicas")
 	}
 	for _, rule := range pic.Replication {
 		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !isRaised(pic, rule) {
@@ -131,7 +132,7 @@ func place(pic *picture, d *draft) bool {
 	if layout.Replication = regions.Placed(layout.Replication); d.plan.runs(HookReplication) {
 		layout.Replication = raisedRules(pic)
 	}
-	why := "the loss of a region is not tolerated until then"
+	why := "until the data is replicated, the database does not tolerate the loss of a region"
 	if unplaced(pic.Input) {
 		why += "; currently " + pic.Placing.String()
 	}

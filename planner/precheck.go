@@ -41,7 +41,7 @@ func precheckRefusal(pic *picture, plan *Plan, s *site, writes []regions.Planned
 	if denial := firstDenial(result, writes); denial != "" {
 		hint := "have the admission policy or webhook allow this write, then re-run the command"
 		if firstDenial(result, slices.DeleteFunc(slices.Clone(writes), isControllerWrite)) == "" {
-			hint += "; if it denies only you and admits the StatefulSet controller, re-run with --skip-controller-checks"
+			hint += ". If the policy denies only your user and allows the StatefulSet controller, re-run with --skip-controller-checks"
 		}
 		return refusal(codeWriteDenied, denial, hint)
 	}

@@ -136,9 +136,10 @@ func (d *draft) promiseHint(e regions.Exposure) string {
 	case found && weakest.OneRegion:
 		return "configure the database to replicate " + weakest.Of + " across regions, or lower survive.whileUpdating"
 	case found:
-		return "raise the number of voters of " + weakest.Of + " in the database to survive.voters, or lower survive.whileUpdating"
+		return "in the database, raise the number of voters of " + weakest.Of + " to match survive.voters, or lower " +
+			"survive.whileUpdating in the topology"
 	case d.grows:
-		return "new replicas are added only after this step: scale up in a separate run first, or lower survive.whileUpdating"
+		return "scale up in a separate run first (this plan adds the new replicas only after this step), or lower survive.whileUpdating"
 	}
 	return "lower survive.whileUpdating, or add replicas or regions"
 }

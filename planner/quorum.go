@@ -30,7 +30,7 @@ func MayServe(profile kustomize.Profile, silent []string, running []regions.Repl
 	case len(silent) > 0:
 		return "replicas may be serving in " + strings.Join(silent, ", ") + ", which cannot be reached"
 	case len(running) > 0 && !KnowsQuorum(profile.Hooks):
-		return fmt.Sprintf("replicas are running, and profile %s has no quorum check", profile.Name)
+		return fmt.Sprintf("replicas are running, and profile \"%s\" has no quorum check", profile.Name)
 	}
 	var doubts []string
 	for _, id := range running {

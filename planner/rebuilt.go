@@ -100,8 +100,8 @@ func refuseNotRebuilt(pic *picture, d *draft) {
 		case recorded != "" || hasWord(pic, s):
 			continue // it is refused as the wrong cluster, or --rebuilt counts
 		case len(formerUIDs(s.state, pic.answers)) == 0 && !pinned(pic, s):
-			refusal.Message = fmt.Sprintf("--rebuilt %s: no other cluster has recorded a cluster named %s, so there is none to replace",
-				s.name, s.name)
+			refusal.Message = fmt.Sprintf("--rebuilt %s: no other cluster has recorded a cluster named %s in its state ConfigMap, so %s "+
+				"cannot be marked as rebuilt", s.name, s.name, s.name)
 		default:
 			refusal.Message = fmt.Sprintf("--rebuilt %s: cluster %s was not rebuilt: it still has the recorded UID %s", s.name, s.name,
 				s.state.UID)
@@ -145,11 +145,10 @@ func refuseForgotten(pic *picture, d *draft) {
 	names := enumerate(silent)
 	d.refuse(Refusal{
 		Code: "no-majority", Cluster: silent[0],
-		Message: fmt.Sprintf("cannot determine the latest lock state: it was lost when %s became empty, and it may still exist in %s, "+
-			"which cannot be reached", enumerate(emptied), names),
-		Hint: "wait until " + names + " can be reached; or, if no other run can be active there, exclude that region from the lock " +
-			"quorum: " +
-			withoutHint(pic, silent),
+		Message: fmt.Sprintf("cannot determine the latest state of the deployment lock. The Lease was lost when %s became empty. The "+
+			"latest state may exist only in %s, which cannot be reached", enumerate(emptied), names),
+		Hint: "wait until " + names + " can be reached. If you are sure that no other quorate run is active there, exclude that " +
+			"region from the lock quorum: " + withoutHint(pic, silent),
 	})
 }
 

@@ -40,8 +40,8 @@ func (c Corruption) Advice() string {
 	commands := "`" + strings.Join(c.Commands, "`, then `") + "`"
 	switch {
 	case c.NeedsRestore:
-		return "bring back members that are down, compare the members' data with " + commands +
-			", and restore from a backup unless a majority of all voting members report the same hash"
+		return "bring back members that are down, then compare the members' data with " + commands + ". If no majority of all voting " +
+			"members reports the same hash, restore from a backup"
 	case c.Needs != "":
 		return "add `" + c.Needs + "` to the topology, then run " + commands +
 			" (apply is expected to fail at the removed member, after updating the pod templates: continue with the next command)"

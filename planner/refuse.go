@@ -57,9 +57,9 @@ func NoNameServer(t *regions.Topology) (Refusal, bool) {
 		Code: "no-authority",
 		Message: "the replicas' DNS names would not resolve after this run: the topology configures no DNS server " +
 			"(spec.dns.authorities), and the clusters are not a sandbox",
-		Hint: "run a DNS server in every cluster (spec.dns.publish.serve.inCluster); or let quorate update your own DNS server " +
-			"(spec.dns.publish.rfc2136); or run `quorate dns serve` where the pods can reach it, and list its address in " +
-			"spec.dns.authorities",
+		Hint: "configure one of these: (1) a DNS server in every cluster (spec.dns.publish.serve.inCluster); (2) dynamic updates to " +
+			"your own DNS server (spec.dns.publish.rfc2136); (3) `quorate dns serve` on a host that the pods can reach, with its " +
+			"address in spec.dns.authorities",
 	}, true
 }
 
@@ -101,9 +101,9 @@ func refuseShapes(d *draft, s *site) {
 		if !slices.ContainsFunc(s.pools, func(p *pool) bool { return p.name == ref.Name }) {
 			d.refuse(Refusal{
 				Code: "unlisted-statefulset", Cluster: s.name,
-				Message: fmt.Sprintf("%s: the overlay has StatefulSet %s, but the topology does not list it as a pool of this cluster",
-					s.name, ref.Name),
-				Hint: "list it under the cluster's pools, with its number of replicas",
+				Message: fmt.Sprintf("%s: the overlay has StatefulSet %s, but the topology does not list it in this cluster's `pools` "+
+					"field", s.name, ref.Name),
+				Hint: "add the StatefulSet and its number of replicas to the cluster's `pools` field in the topology",
 			})
 		}
 		if strategy := updateStrategy(object); strategy != "" && strategy != "RollingUpdate" {

@@ -27,7 +27,7 @@ func refuseTakenBack(pic *picture, d *draft) {
 		d.refuse(Refusal{
 			Code:    "taken-back",
 			Message: fmt.Sprintf("cannot determine whether run %s rolled back these pod templates: %s", run.ID, run.Doubt),
-			Hint: "if they were rolled back, fix the cause in the topology (for example the image); otherwise, or to retry them " +
+			Hint: "if the pod templates were rolled back, fix the cause in the topology (for example the image). To apply them " +
 				"unchanged: quorate apply --reapply",
 		})
 	case run.Outcome != regions.OutcomeDone:

@@ -21,8 +21,9 @@ func refuseConflicts(pic *picture, d *draft, s *site, o regions.ObjectState) {
 		if slices.Contains(forced, manager) {
 			continue
 		}
-		hint := fmt.Sprintf("to overwrite this field manager's value with the overlay's: quorate apply --force-manager %s; to keep the "+
-			"live value, add it to the topology or your manifests; for details: %s", ShellWord(manager), kubectlGet(s.cluster, o.Ref))
+		hint := fmt.Sprintf("to overwrite this field manager's value with the overlay's, run `quorate apply --force-manager %s`. To "+
+			"keep the live value, add it to the topology or your manifests. For details: %s", ShellWord(manager), kubectlGet(s.cluster,
+			o.Ref))
 		if manager == RolloutManager {
 			hint = "quorate manages these fields during a run: remove them from your manifests"
 		}

@@ -27,15 +27,16 @@ func refuseScaleIn(pic *picture, d *draft, s *site) {
 				Code: "scale-in", Cluster: s.name,
 				Message: fmt.Sprintf("%s: StatefulSet %s has %d replicas, but the topology specifies %d%s", s.name, p.name, p.members,
 					p.want, ownersText(p.live.ReplicasManagers)),
-				Hint: fmt.Sprintf("set the replica count back to %d; %s", p.members, pic.whyNoRemoval()),
+				Hint: fmt.Sprintf("set the replica count back to %d in the topology; %s", p.members, pic.whyNoRemoval()),
 			})
 		default:
 			d.refuse(Refusal{
 				Code: "scale-in", Cluster: s.name,
 				Message: fmt.Sprintf("%s: StatefulSet %s has PVCs for %s, but the topology specifies %d", s.name, p.name,
 					replicaCount(p.members), p.want),
-				Hint: fmt.Sprintf("set the replica count back to %d, and quorate recreates the missing replicas first; only if their "+
-					"data was permanently moved elsewhere, delete their PVCs: %s", p.members, strings.Join(p.claimsFrom(p.want), ", ")),
+				Hint: fmt.Sprintf("set the replica count back to %d in the topology, so that quorate recreates the missing replicas. "+
+					"Only if the data of these replicas was permanently moved elsewhere, delete their PVCs instead: %s", p.members,
+					strings.Join(p.claimsFrom(p.want), ", ")),
 			})
 		}
 	}
@@ -49,9 +50,9 @@ func (pic *picture) whyNoRemoval() string {
 	case pic.Topology.DeclaresMembers():
 		return "to remove replicas, add " + dynamicLine + " under spec"
 	case pic.canMove():
-		return "the replica count was set outside quorate: apply that count first, then lower it"
+		return "the replica count was changed outside quorate: run `quorate apply` with the live replica count first, then scale down"
 	}
-	return "quorate cannot decommission members of this database, and their data must be moved first"
+	return "quorate cannot scale down this database, because it cannot decommission members or move their data"
 }
 
 // adoptionHint is the hint for a pool that somebody scaled up beyond the topology: the edit that adopts the new size, and when
@@ -71,36 +72,36 @@ func adoptionHint(pic *picture, p *pool) string {
 		claims = ", and then delete their PVCs (" + strings.Join(names, ", ") + ")"
 	}
 	if pic.canMove() {
-		return fmt.Sprintf("set `%s` for %s and apply; to remove the extra replicas, lower the count again afterwards", edit, place)
+		return fmt.Sprintf("set `%s` for %s and apply. To remove the extra replicas, lower the count again afterwards", edit, place)
 	}
-	return fmt.Sprintf("to keep the extra replicas, set `%s` for %s and apply; only if they never joined the database, remove them: "+
-		"kubectl --context %s -n %s scale statefulset %s --replicas=%d%s", edit, place, ShellWord(s.cluster.Context),
-		s.cluster.Namespace, p.name, p.want, claims)
+	return fmt.Sprintf("to keep the extra replicas, set `%s` for %s and apply. Only if the extra replicas never joined the database, "+
+		"remove them instead: kubectl --context %s -n %s scale statefulset %s --replicas=%d%s", edit, place,
+		ShellWord(s.cluster.Context), s.cluster.Namespace, p.name, p.want, claims)
 }
 
 // noteHistory says which replicas were lost or removed by hand: the plan brings them back.
 func noteHistory(pic *picture, d *draft, s *site) {
 	name := s.name
 	if s.emptied && !pic.Topology.RunsListMembers() {
-		d.note("cluster " + name + " is empty, but the other clusters' state ConfigMaps show that it had replicas: they count as down " +
-			"and are recreated before any other change")
+		d.note("cluster " + name + " is empty, but the other clusters' state ConfigMaps show that it had replicas. These replicas count " +
+			"as down and are recreated before any other change")
 		return
 	}
 	for _, p := range s.pools {
 		switch {
 		case p.replicas() >= p.members, p.deleted(), pic.leaves(s.region): // an evacuation, which this plan ends, keeps them away
 		case p.created < p.returns():
-			d.note(fmt.Sprintf("%s: an earlier run did not finish recreating the replicas of StatefulSet %s: the missing replicas count "+
+			d.note(fmt.Sprintf("%s: an earlier run did not finish recreating the replicas of StatefulSet %s. The missing replicas count "+
 				"as down and are started first", name, p.name))
 		case p.created < p.members && addsMembers(pic, p): // this is refused elsewhere
 		case p.created < p.members:
-			d.note(fmt.Sprintf("%s: the installation did not finish: %s of StatefulSet %s never started; the database expects them, so "+
-				"they count as down and are started first", name, replicaCount(p.members-p.created), p.name))
+			d.note(fmt.Sprintf("%s: the installation did not finish: %s of StatefulSet %s never started. The missing replicas count as "+
+				"down and are started first", name, replicaCount(p.members-p.created), p.name))
 		case FindSet(s.state, p.name) == nil:
 			d.note(fmt.Sprintf("%s, but PVCs exist for %s: these replicas count as down", s.missingSet(p.name), replicaCount(p.members)))
 		default:
-			d.note(fmt.Sprintf("%s: StatefulSet %s has %s, but PVCs exist for %d: it was scaled down outside quorate%s; the missing "+
-				"replicas count as down", name, p.name, replicaCount(p.live.Replicas), p.members, scaledByText(*p.live)))
+			d.note(fmt.Sprintf("%s: StatefulSet %s has %s, but PVCs exist for %d. The StatefulSet was scaled down outside quorate%s. "+
+				"The missing replicas count as down", name, p.name, replicaCount(p.live.Replicas), p.members, scaledByText(*p.live)))
 		}
 	}
 }
@@ -139,11 +140,11 @@ func refuseUnfinishedInit(pic *picture, d *draft, p *pool) bool {
 	}
 	d.refuse(Refusal{
 		Code: "init-unfinished", Cluster: s.name,
-		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s: it is unknown whether run %q finished initialising "+
-			"the database in %s, so the volumes may hold data", s.name, p.name, run, replica),
-		Hint: fmt.Sprintf("restore the previous pod template and apply to finish the initialisation, then change the template; only "+
-			"if the log of %s shows that nothing was initialised, remove intentRun and intentReplica from database.json in ConfigMap %s "+
-			"in every cluster", replica, regions.RecordName(d.plan.Deployment)),
+		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. Run %q may have finished initialising the database "+
+			"in %s, so the volumes may hold data", s.name, p.name, run, replica),
+		Hint: fmt.Sprintf("restore the previous pod template and apply to finish the initialisation, then change the template. Only "+
+			"if the log of %s shows that nothing was initialised, you can instead remove intentRun and intentReplica from database.json "+
+			"in ConfigMap %s in every cluster", replica, regions.RecordName(d.plan.Deployment)),
 	})
 	return true
 }

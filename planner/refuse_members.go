@@ -33,8 +33,8 @@ func refuseChangedMembers(pic *picture, d *draft) {
 				Code: codeMembersChanged, Cluster: s.name,
 				Message: fmt.Sprintf("%s: the replicas of %s were started with a static member list (%s), but the topology changes that "+
 					"list (%s)", s.name, p.name, strings.TrimSuffix(pic.Profile.Members.ListedIn, "="), changedList(added, removed)),
-				Hint: "to add or remove members, " + howToDynamic(pic.Topology) + ", which restarts every replica once; until then, " +
-					"restore the previous clusters, replica counts and DNS zone",
+				Hint: "restore the previous clusters, replica counts and DNS zone. To add or remove members, " +
+					howToDynamic(pic.Topology) + " (this restarts every replica once)",
 			})
 			return // the list is the same in every cluster
 		}
@@ -63,8 +63,8 @@ func refuseEmptiedMembers(pic *picture, d *draft, s *site) {
 	for _, p := range s.pools {
 		if pic.initialised && p.deleted() {
 			what = fmt.Sprintf("%s: StatefulSet %s and its PVCs were deleted", s.name, p.name)
-			hint = fmt.Sprintf("; only if none of its replicas ever started, remove the StatefulSet from inventory.json in ConfigMap "+
-				"%s", regions.RecordName(d.plan.Deployment))
+			hint = fmt.Sprintf(". Only if none of the StatefulSet's replicas ever started, you can instead remove the StatefulSet from "+
+				"inventory.json in ConfigMap %s", regions.RecordName(d.plan.Deployment))
 		}
 	}
 	if what == "" {
@@ -74,7 +74,8 @@ func refuseEmptiedMembers(pic *picture, d *draft, s *site) {
 		Code: "member-lost-its-data", Cluster: s.name,
 		Message: fmt.Sprintf("%s: its members cannot restart without their data, because they would vote again under their old member "+
 			"IDs", what),
-		Hint: "restore the volumes; or add " + dynamicLine + " under spec, apply, and run `quorate replace` for each member" + hint,
+		Hint: "restore the volumes. If that is not possible, add " + dynamicLine + " under spec, apply, and run `quorate replace` for " +
+			"each member" + hint,
 	})
 }
 

@@ -42,7 +42,8 @@ func refuseMovedZone(pic *picture, d *draft, s *site) {
 		Code: "zone-changed", Cluster: s.name,
 		Message: fmt.Sprintf("%s: the replicas of %s address each other in DNS zone %s, but the topology now specifies %s", s.name,
 			d.plan.Deployment, recorded, wanted),
-		Hint: "restore the previous DNS zone in the topology; during the update, the DNS names of some replicas would not resolve",
+		Hint: "restore the previous DNS zone in the topology. If the zone changed, the DNS names of some replicas would not resolve " +
+			"during the rolling update",
 	})
 }
 
@@ -55,7 +56,7 @@ func refuseMovedLocality(pic *picture, d *draft, s *site, sets []string) {
 	}
 	d.refuse(Refusal{
 		Code: "locality-changed", Cluster: s.name,
-		Message: fmt.Sprintf("%s: %s was installed with locality.zone %s (StatefulSet %s), but the topology now specifies %s: this "+
+		Message: fmt.Sprintf("%s: %s was installed with locality.zone %s (StatefulSet %s), but the topology now specifies %s. This "+
 			"changes the pod names, so a second set of replicas would start with empty volumes", s.name, d.plan.Deployment, former,
 			strings.Join(sets, ", "), wanted),
 		Hint: "set locality.zone back to " + former + "; it can only be chosen before the first installation",

@@ -83,14 +83,14 @@ func refusedHint(c regions.Cluster, o regions.ObjectState) string {
 	if !o.Ref.Is("Service") || !strings.Contains(o.Rejected, "failed to allocate IP") {
 		return regions.OneLine(RejectionHint(o.Rejected))
 	}
-	return fmt.Sprintf("give %s a different static IP address (for the DNS server: dnsServers in the topology); choose a free address "+
-		"at the low end of the cluster's Service range, which Kubernetes does not allocate automatically; to list the addresses in use: "+
+	return fmt.Sprintf("give %s a different static IP address (for the DNS server: dnsServers in the topology). Choose a free address "+
+		"at the low end of the cluster's Service range, which Kubernetes does not allocate automatically. To list the addresses in use: "+
 		"kubectl --context %s get services --all-namespaces", o.Ref, ShellWord(c.Context))
 }
 
 // jobHint says what to do about the changed pod template of a Job that exists.
-const jobHint = "a Job's pod template is immutable; restore the previous template, or rename the Job: the new Job then runs, and the " +
-	"old Job is deleted"
+const jobHint = "restore the previous pod template, or rename the Job: a Job's pod template is immutable. After a rename, the new Job " +
+	"runs and the old Job is deleted"
 
 func fieldsText(fields []FieldChange) string {
 	if len(fields) == 1 {

@@ -38,12 +38,12 @@ func securityChanged(pic *picture, deployment, cluster string) Refusal {
 		if !pic.Topology.Secure() {
 			given = regions.TLSBuiltin
 		}
-		hint = fmt.Sprintf("migrate in two stages: set tls: {mode: %s, certificates: %s}, run `quorate apply` and update all clients; "+
-			"then apply your final settings", given, regions.CertificatesOptional)
+		hint = fmt.Sprintf("migrate in two stages. First set tls: {mode: %s, certificates: %s}, run `quorate apply` and update all "+
+			"clients. Then apply your final tls settings", given, regions.CertificatesOptional)
 	}
 	return Refusal{
 		Code: "security-changed", Cluster: cluster, Hint: hint,
-		Message: fmt.Sprintf("%s: the replicas of %s %s (spec.tls.mode: %s): replicas with and without TLS cannot communicate, so a "+
+		Message: fmt.Sprintf("%s: the replicas of %s %s (spec.tls.mode: %s). Replicas with and without TLS cannot communicate, so a "+
 			"rolling update is impossible", cluster, deployment, now, mode),
 	}
 }

@@ -21,8 +21,9 @@ func refuseHalfRenamed(pic *picture, d *draft) {
 	default:
 		d.refuse(Refusal{
 			Code: "not-spread", Cluster: left[0].Cluster,
-			Message: joinIDs(left) + " cannot be restarted now to use a name in the DNS zone, and no new replica can join until then",
-			Hint:    "resolve the cause of the deferred steps, then re-run the command",
+			Message: joinIDs(left) + " cannot be restarted now to switch to a hostname in the DNS zone. No new replica can join until " +
+				"that restart is done",
+			Hint: "resolve the cause of the deferred steps, then re-run the command",
 		})
 	}
 }
@@ -48,10 +49,10 @@ func refuseFormerNames(pic *picture, d *draft) {
 		if at := slices.IndexFunc(pic.sites, shares); at >= 0 {
 			d.refuse(Refusal{
 				Code: codeSharedNames, Cluster: p.site.name,
-				Message: fmt.Sprintf("%s would advertise hostname %s, which does not resolve to it from the replicas in %s", p.id(0),
-					regions.InLine(name), pic.sites[at].name),
-				Hint: "apply the multi-region topology (spread: " + regions.SpreadEnabled + "); to return to a single cluster, first " +
-					"remove the other clusters from that topology",
+				Message: fmt.Sprintf("%s would advertise hostname %s, but the replicas in %s cannot reach %s by that name", p.id(0),
+					regions.InLine(name), pic.sites[at].name, p.id(0)),
+				Hint: "apply the multi-region topology (spread: " + regions.SpreadEnabled + "). To return to a single cluster, first " +
+					"remove the other clusters from the multi-region topology",
 			})
 			return
 		}

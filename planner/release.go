@@ -50,7 +50,7 @@ func handBack(pic *picture, d *draft, p *pool) {
 	case pending(p) != "":
 		d.refuse(Refusal{
 			Code: "update-pending", Cluster: name,
-			Message: fmt.Sprintf("%s: %s: releasing the partition would restart pods immediately, even if other replicas are down",
+			Message: fmt.Sprintf("%s: %s. Releasing the partition would restart pods immediately, even if other replicas are down",
 				name, pending(p)),
 			Hint: "finish the update first: quorate apply",
 		})

@@ -18,12 +18,12 @@ func removesMember(s Step) bool { return s.Traits().Replicas == Regroups && s.Tr
 // noteRemovalEffects adds notes on how a removal interacts with a pause and with node maintenance.
 func noteRemovalEffects(pic *picture, d *draft) {
 	if by := regions.Paused(pic.answers); by != nil && slices.ContainsFunc(d.plan.Steps, Step.StopsOnPause) {
-		d.note(regions.OneLine(by.Reason()) + ": this run exits before it removes or replaces a member, " +
-			"unless you run `quorate resume` first")
+		d.note(regions.OneLine(by.Reason()) + ". This run exits before it removes or replaces a member, unless you run `quorate resume` " +
+			"first")
 	}
 	if movesData(pic) && slices.ContainsFunc(d.plan.Steps, removesMember) {
-		d.note("pod evictions are blocked until the data has moved, which can take hours. Managed node upgrades do not wait that " +
-			"long (EKS fails after 15 minutes, GKE evicts after an hour): suspend them until this run has finished")
+		d.note("pod evictions are blocked until the data has moved, which can take hours. Suspend managed node upgrades until this run " +
+			"has finished: EKS fails an upgrade after 15 minutes, and GKE evicts the pods after an hour")
 	}
 }
 

@@ -25,7 +25,7 @@ func refuseBlockedAdd(r replacement, d *draft) {
 		return
 	}
 	title, names := cmp.Or(r.Profile.Running.Title, r.Profile.Name), regions.InLine(joinIDs(replicasOfMembers(down)))
-	hint := fmt.Sprintf("recover %s first; or, if the data there is lost, run `%s`", names, strings.Join(commandsForLostVoters(r,
+	hint := fmt.Sprintf("recover %s first. If the data of %s is lost, run `%s`", names, names, strings.Join(commandsForLostVoters(r,
 		connected, down), "`, then `"))
 	version, fixedIn, known := versionBlockingAdd(r.picture, connected)
 	refusal := Refusal{Code: "member-add-blocked", Cluster: r.id().Cluster, Hint: hint}

@@ -85,9 +85,9 @@ func (r replacement) newTemplateHint() string {
 	if listed || r.pool.serves(r.ordinal) || r.ordinal >= set.Replicas-1 && !removed {
 		return "run `quorate apply` first to remove the static member list from the pod template"
 	}
-	return fmt.Sprintf("make the replica's next pod use the latest template: kubectl --context %s -n %s patch statefulset %s --type "+
-		"merge -p '{\"spec\":{\"updateStrategy\":{\"type\":\"OnDelete\",\"rollingUpdate\":null}}}'; re-run this command; then run "+
-		"`quorate apply` for the next steps", ShellWord(s.cluster.Context), s.cluster.Namespace, set.Name)
+	return fmt.Sprintf("make the replica's next pod use the latest template: `kubectl --context %s -n %s patch statefulset %s --type "+
+		"merge -p '{\"spec\":{\"updateStrategy\":{\"type\":\"OnDelete\",\"rollingUpdate\":null}}}'`. Then re-run this command. "+
+		"Afterwards, run `quorate apply` and follow its instructions", ShellWord(s.cluster.Context), s.cluster.Namespace, set.Name)
 }
 
 // refuseMissing refuses if no StatefulSet would make the replica's pod. Of a database with a list, the next one that is missing is

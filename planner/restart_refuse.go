@@ -113,8 +113,8 @@ func (now *round) refuseChanged(pic *picture, d *draft) {
 			}
 			hint := "finish the update first: quorate apply"
 			if p.released() {
-				hint = "wait until the StatefulSet controller has updated all replicas; or pin the partition with `quorate release " +
-					"--undo " + p.site.name + "`, then finish the update: quorate apply"
+				hint = "wait until the StatefulSet controller has updated all replicas. Alternatively, pin the partition with `quorate " +
+					"release --undo " + p.site.name + "`, then finish the update: quorate apply"
 			}
 			d.refuse(Refusal{Code: "update-pending", Cluster: p.site.name, Message: reason, Hint: hint})
 			break

@@ -46,7 +46,7 @@ func RefuseRotation(in Input, rotation Rotation) *Plan {
 			"certificates"
 	}
 	if away := plan.Away(); len(away) > 0 {
-		message, hint = "certificate rotation requires all clusters, but "+strings.Join(away, ", ")+" is unavailable",
+		message, hint = "certificate rotation requires all clusters to be available, but "+strings.Join(away, ", ")+" is unavailable",
 			plan.comeBack()+", then re-run the command"
 	}
 	if in.Profile.Certificates.TrustedAtStart && rotation != RotateCertificates && len(plan.DisksAtRisk) > 0 {

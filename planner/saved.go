@@ -145,7 +145,7 @@ func EncodeSaved(s *Saved) ([]byte, error) {
 	unsealed.Checksum = ""
 	data, err := encodeDocument(unsealed)
 	if err != nil {
-		return nil, fmt.Errorf("encode saved plan of %s: %w", s.Deployment, err)
+		return nil, fmt.Errorf("cannot encode the saved plan of %s: %w", s.Deployment, err)
 	}
 	sum := sha256.Sum256(data)
 	sealed := checksumMember("sha256:" + hex.EncodeToString(sum[:]))

@@ -83,8 +83,8 @@ func requireRemovalApproval(pic *picture, d *draft) {
 		return isApprovedInMajority(pic, removal, cluster)
 	})
 	if len(needed) < len(removal.AffectedClusters()) {
-		d.note("an earlier run was approved to make this removal and did not finish, so --allow-removal is not needed again; to withdraw " +
-			"the approval, apply a topology that keeps these replicas")
+		d.note("--allow-removal is not needed again: this removal was approved for an earlier run that did not finish. To withdraw the " +
+			"approval, apply a topology that keeps these replicas")
 	}
 	missing := slices.DeleteFunc(slices.Clone(needed), func(cluster string) bool { return slices.Contains(pic.AllowRemoval, cluster) })
 	switch {
@@ -99,7 +99,7 @@ func requireRemovalApproval(pic *picture, d *draft) {
 func removalRefusal(pic *picture, removal *Removal, missing, needed []string) Refusal {
 	state, hint := "enabled", "if the removal is intended, re-run with "+strings.Join(allowRemovalFlags(needed), " ")
 	if declaredProtection(pic) == regions.ScaleInProtectionDisabled {
-		state = "still enabled (disabled takes effect from the next run)"
+		state = "still enabled (disabling it takes effect from the next run)"
 	}
 	if !pic.GoesBack {
 		hint = "if the topology file is outdated or incomplete, fix it; " + hint

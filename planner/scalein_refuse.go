@@ -81,12 +81,14 @@ func refuseKeeping(pic *picture, d *draft, leaving []replica) {
 		}
 		switch {
 		case !pic.LeaveClaims:
-			refusal.Hint += "; or re-run with --keep-pvc-names: the PVCs then keep their names, so scaling up manually would reuse them"
+			refusal.Hint += ". Alternatively, re-run with --keep-pvc-names. The PVCs then keep their names, so scaling up manually " +
+				"would reuse them"
 		case r.pool.live != nil && r.pool.live.DropsClaims:
-			refusal.Hint += "; or set persistentVolumeClaimRetentionPolicy.whenScaled to Retain first: the StatefulSet would delete the " +
-				"PVCs"
+			refusal.Hint += ". To use --keep-pvc-names instead, first set persistentVolumeClaimRetentionPolicy.whenScaled to Retain, or " +
+				"the StatefulSet would delete the PVCs"
 		case slices.ContainsFunc(here, func(r replica) bool { return r.ordinal < r.pool.want }):
-			refusal.Hint += "; or finish the scale-down with the lower replica count first: a new replica would reuse one of these PVCs"
+			refusal.Hint += ". Alternatively, finish the scale-down with the lower replica count first, because a new replica would " +
+				"reuse one of these PVCs"
 		default:
 			d.note(fmt.Sprintf("%s: the PVCs of %s keep their names (--keep-pvc-names), so scaling up manually would reuse them",
 				s.name, joinIDs(identities(here))))

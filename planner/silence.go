@@ -36,7 +36,8 @@ func refuseSilence(pic *picture, d *draft) {
 		names := strings.Join(silent, ", ")
 		hint := d.plan.comeBack()
 		if len(d.plan.Mute()) > 0 {
-			hint += "; or, if no other run can be active there, exclude it from the lock quorum: " + withoutHint(pic, silent)
+			hint += ". If you are sure that no other quorate run is active there, exclude the unreachable region from the lock " +
+				"quorum: " + withoutHint(pic, silent)
 		}
 		d.refuse(Refusal{
 			Code: "no-majority", Cluster: silent[0], Hint: hint,

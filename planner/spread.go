@@ -66,8 +66,8 @@ func promiseOnTheWay(pic *picture, d *draft) {
 		at--
 	}
 	if at >= 0 && failures[at] != p.WhileUpdating {
-		d.note(fmt.Sprintf("survive.whileUpdating: %s needs replicas that do not exist yet; until they are added, the goal during "+
-			"restarts remains %s", p.WhileUpdating, failures[at]))
+		d.note(fmt.Sprintf("survive.whileUpdating: %s needs replicas that do not exist yet. Until those replicas are added, restarts "+
+			"use survive.whileUpdating: %s", p.WhileUpdating, failures[at]))
 		p.WhileUpdating = failures[at]
 	}
 }

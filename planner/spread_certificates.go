@@ -59,7 +59,7 @@ func refuseOwnSecurity(pic *picture, d *draft, p *pool) bool {
 	runs, hint := "use certificates from your own manifests", "set tls.mode back to "+regions.TLSSecret
 	if wanted {
 		runs = "do not use certificates from your own manifests"
-		hint = fmt.Sprintf("restore the previous tls settings; to add certificates to replicas that have none, use tls: {mode: %s, "+
+		hint = fmt.Sprintf("restore the previous tls settings. To add certificates to replicas that have none, use tls: {mode: %s, "+
 			"certificates: %s}, or mode %s", regions.TLSBuiltin, regions.CertificatesOptional, regions.TLSCertManager)
 	}
 	d.refuse(Refusal{

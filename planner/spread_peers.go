@@ -78,7 +78,8 @@ func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate)
 	}
 	switch host := Host(r.t, id); {
 	case r.start.Given(how.Cert) != "" && r.checksAddress():
-		return "differs from its peer client certificate (" + how.Cert + "), so quorate cannot verify that the latter is valid for " + host
+		return "differs from its peer client certificate (" + how.Cert + "), so quorate cannot verify that the peer client certificate " +
+			"is valid for " + host
 	case r.start.Given(how.Cert) != "":
 	case r.checksAddress() && !slices.Contains(leaf.DNSNames, host):
 		return "matches " + host + " only by a wildcard, which members in other clusters reject"
@@ -158,8 +159,8 @@ func (r memberRules) refuse(d *draft, id regions.ReplicaID, own OwnCertificate, 
 	for _, why := range r.unfit(id, own, now, Host(r.t, id)) {
 		d.refuse(Refusal{
 			Code: "certificate-names", Cluster: id.Cluster, Message: why,
-			Hint: "in addition to their current names, " + needs + ". Reissue them from the same CA and update the Secrets that the " +
-				"pods mount: members load them within about two minutes, without a restart",
+			Hint: "in addition to their current names, " + needs + ". Reissue the certificates from the same CA and update the Secrets " +
+				"that the pods mount. Members load the new certificates within about two minutes, without a restart",
 		})
 	}
 }

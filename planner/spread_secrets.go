@@ -260,8 +260,8 @@ func renewOwnHint(pic *picture, own OwnCertificate) string {
 		how = "`" + by + "`, or " + how
 	}
 	return "issue a certificate for " + strings.Join(words, " ") + " from the same CA (" + how + "), and update the Secret that the " +
-		"pods mount. Pods receive it within about two minutes; pods that copy their certificates at startup need `quorate restart` with " +
-		"the previous topology"
+		"pods mount. Pods receive the certificate within about two minutes. If the pods copy their certificates at startup, also run " +
+		"`quorate restart` with the previous topology"
 }
 
 // reloadOwn has the replicas read the renewed certificates that lie in their files.

@@ -32,7 +32,7 @@ func (s *Saved) MovedOffline(in Input) []Moved {
 	}
 	if !in.Profile.MatchesDigest(s.Basis.Profile) && !s.ofFormerProfile(in) {
 		out = append(out, Moved{
-			Code: "profile", Message: fmt.Sprintf("profile %s has changed (different quorate version, or the profile was edited)",
+			Code: "profile", Message: fmt.Sprintf("profile \"%s\" has changed (different quorate version, or the profile was edited)",
 				in.Profile.Name),
 		})
 	}

@@ -23,7 +23,7 @@ func restart(pic *picture, d *draft) int {
 	before, together := d.before(), []string{}
 	for _, p := range pools {
 		started += p.members - p.replicas()
-		step := startTogether(p, p.replicas(), p.members, "the database has no quorum, so starting them together is safe")
+		step := startTogether(p, p.replicas(), p.members, "the database has no quorum, so starting the replicas together is safe")
 		step.Payload.Missing = true
 		if doubt == "" {
 			together = append(together, d.add(step, before...))

@@ -253,7 +253,7 @@ func refuseOwned(d *draft, s *site) {
 			d.refuse(Refusal{
 				Code: "unfit-pods", Cluster: s.name, Message: fmt.Sprintf("pod %s is owned by %s, not by StatefulSet %s", pod.ID,
 					pod.Loose.Owner, pod.ID.Pool),
-				Hint: "find out what created the pod; once it is deleted, StatefulSet " + pod.ID.Pool + " creates its own",
+				Hint: "find out what created the pod. Once the pod is deleted, StatefulSet " + pod.ID.Pool + " creates a replacement",
 			})
 		case len(pod.Loose.Lacks) > 0:
 			d.note(letGo(s.cluster, pod))
@@ -263,8 +263,8 @@ func refuseOwned(d *draft, s *site) {
 
 // letGo says that a pod lost a label, and how to put it back.
 func letGo(c regions.Cluster, pod regions.PodState) string {
-	return fmt.Sprintf("pod %s is running, but is missing label %s, which its StatefulSet and Service select on; to restore it: %s",
-		pod.ID, strings.Join(pod.Loose.Lacks, ", "), labelCommand(c, pod.ID, pod.Loose.Lacks))
+	return fmt.Sprintf("pod %s is running, but is missing label %s, which its StatefulSet and Service select on. To restore the label: "+
+		"%s", pod.ID, strings.Join(pod.Loose.Lacks, ", "), labelCommand(c, pod.ID, pod.Loose.Lacks))
 }
 
 func idsOf(pods []regions.PodState) []regions.ReplicaID {

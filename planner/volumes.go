@@ -104,8 +104,8 @@ func noteVolumes(pic *picture, d *draft) {
 		switch left := s.misfits(); {
 		case len(left) == 0:
 		case pic.NewDisks:
-			d.note(fmt.Sprintf("%s: %s not of the size or StorageClass in the topology; after this run, `quorate replace --all` moves "+
-				"the replicas to new volumes one at a time", s.name, claimsAre(left)))
+			d.note(fmt.Sprintf("%s: %s not of the size or StorageClass in the topology. After this run, use `quorate replace --all` to "+
+				"move the replicas to new volumes one at a time", s.name, claimsAre(left)))
 		case s.otherVolumes():
 			noteDenied(pic, d, s)
 		default:
@@ -116,8 +116,8 @@ func noteVolumes(pic *picture, d *draft) {
 		}
 	}
 	for _, size := range slices.Sorted(maps.Keys(larger)) {
-		d.note(fmt.Sprintf("existing volumes in %s are larger (up to %s) than new volumes would be: %s; or, to migrate to smaller "+
-			"volumes: quorate replace --all", strings.Join(larger[size], ", "), size, sizeLine(pic, size, larger[size])))
+		d.note(fmt.Sprintf("existing volumes in %s are larger (up to %s) than new volumes would be. To keep the current size, %s. To "+
+			"migrate to smaller volumes: quorate replace --all", strings.Join(larger[size], ", "), size, sizeLine(pic, size, larger[size])))
 	}
 }
 

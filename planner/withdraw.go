@@ -18,8 +18,8 @@ func takeOutLeavers(pic *picture, d *draft) {
 	}
 	if p := d.plan.Promise; p.AtRest.Survives[regions.FailureRegion] && p.Failure != regions.FailureRegion &&
 		!regions.DeclaredLayout(pic.Topology).Exposure(nil).Survives[regions.FailureRegion] {
-		d.note("the database tolerates the loss of a region now, but will not after this plan; to refuse such plans, set " +
-			"survive.failure: region")
+		d.note("the database tolerates the loss of a region now, but will not after this plan. To make quorate refuse such plans, set " +
+			"`survive.failure: region`")
 	}
 	expel(pic, d)
 	if leaversDepart(pic) {
@@ -50,7 +50,7 @@ func mayTakeOut(pic *picture, d *draft) bool {
 	if len(d.plan.Refusals) == before && (leaversDepart(pic) && pic.lacksReplicas() || len(expelled(pic)) > 0 && !stayersServe(pic)) {
 		d.refuse(Refusal{
 			Code: "replicas-down", Message: "cannot remove a cluster while replicas in the remaining clusters are down or missing",
-			Hint: putBack(namesOf(pic.leavers)...) + " and apply; then remove it again",
+			Hint: putBack(namesOf(pic.leavers)...) + " and run `quorate apply` to recover the replicas; then retry the removal",
 		})
 	}
 	return len(d.plan.Refusals) == before
@@ -63,9 +63,9 @@ func refuseUnseen(pic *picture, d *draft) {
 		case s.leaves && s.absent == Silent:
 			d.refuse(Refusal{
 				Code: "silent-cluster", Cluster: s.name, Message: "cannot remove cluster " + s.name + ": it is unreachable",
-				Hint: fmt.Sprintf("wait until context %s is reachable; or, if the cluster is permanently lost, force the removal of its "+
-					"members: quorate apply --exclude-region %s; or %s", ShellWord(regions.InLine(s.cluster.Context)), s.region,
-					putBack(s.name)),
+				Hint: fmt.Sprintf("wait until context %s is reachable, or %s. If the cluster is permanently lost, force the removal of "+
+					"its members: quorate apply --exclude-region %s", ShellWord(regions.InLine(s.cluster.Context)), putBack(s.name),
+					s.region),
 			})
 		case s.away():
 			d.refuseAway([]string{s.name}, "", "removing a cluster requires all other clusters to be available, but "+d.plan.whyAway())
@@ -138,7 +138,8 @@ func expel(pic *picture, d *draft) {
 	}
 	d.link(Step{
 		ID: "expel", Kind: KindExpel, Summary: "Remove the members in " + enumerate(clusters) + " from the database",
-		Why: "none of them is known to be running, so they cannot transfer data or leadership first", Exposure: d.regroup(pic, nil, ids),
+		Why: "these members are not known to be running, so they cannot transfer data or leadership first", Exposure: d.regroup(pic,
+			nil, ids),
 		Payload: Payload{Leavers: clusters},
 	})
 	checkHealth(pic, d, "expel")
@@ -160,7 +161,7 @@ func withdraw(pic *picture, d *draft, s *site) {
 		Summary: fmt.Sprintf("Delete %s from %s", count(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
 	})
 	if len(s.state.Claims)+len(s.state.Kept) > 0 {
-		d.note(s.name + ": its PVs are retained, and `quorate volumes` keeps listing them with the commands that delete them")
+		d.note(s.name + ": the cluster's PVs are retained; `quorate volumes` lists them and prints the commands to delete them")
 	}
 }
 

@@ -120,13 +120,13 @@ func nodeRegions(state regions.ClusterState) []string {
 func (in Input) identityHint(c regions.Cluster, state regions.ClusterState, recorded string, states []regions.ClusterState) string {
 	switch {
 	case !mayBeRebuilt(state, recorded):
-		return fmt.Sprintf("%s; a rebuilt cluster would be empty, but this cluster has %s of deployment %s", correctContext,
-			contents(state), in.Topology.Metadata.Name)
+		return fmt.Sprintf("%s. This is not a rebuilt cluster: it already has %s of deployment %s", correctContext, contents(state),
+			in.Topology.Metadata.Name)
 	case in.Topology.DeclaresMembers() && regions.HoldsData(in.Topology, states):
-		return correctContext + "; if the cluster was rebuilt, its members are lost: to replace them, first add " + dynamicLine +
+		return correctContext + ". If the cluster was rebuilt, its members are lost. To replace the members, first add " + dynamicLine +
 			" under spec"
 	}
-	return fmt.Sprintf("%s; only if the context is correct and this Kubernetes cluster was rebuilt, run: quorate %s --rebuilt %s",
+	return fmt.Sprintf("%s. Only if the context is correct and this Kubernetes cluster was rebuilt, run: quorate %s --rebuilt %s",
 		correctContext, in.bringsBack(c.Name), c.Name)
 }
 

@@ -141,7 +141,7 @@ func (w *Workload) DataNotOnPVC() []Finding {
 			mount, _, _ := w.mountOf(w.database, dir)
 			switch {
 			case dir == inMemory:
-				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "give it a path on a PVC",
+				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "set it to a path on a PVC",
 					"a %s (%s) is in memory, so a restart loses its data", d.Name, d.Flags[0]))
 			case at < 0 && mount.ReadOnly:
 				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "remove readOnly from the mount",

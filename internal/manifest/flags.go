@@ -35,8 +35,9 @@ func (w *Workload) DestructiveFlags() []Finding {
 	effects := w.command.rules.Checks.DestructiveFlags
 	for _, flag := range slices.Sorted(maps.Keys(effects)) {
 		if by, always := w.command.enabled(flag); always {
-			out = append(out, w.finding(regions.CodeDestructiveFlag, flag, "remove it from the manifests: it is meant for a single manual "+
-				"start. If replicas already run with it, `quorate apply` then rolls out the removal", "%s %s", by.source, effects[flag]))
+			out = append(out, w.finding(regions.CodeDestructiveFlag, flag, "remove it from the manifests: it is meant for a single "+
+				"manual start. If replicas already run with this setting, `quorate apply` then restarts them without it", "%s %s",
+				by.source, effects[flag]))
 		}
 	}
 	return out
@@ -93,7 +94,7 @@ func (w *Workload) conflictHint(flag, variable string) string {
 	case slices.Contains(w.profile.FixedFlags, flag):
 		return fmt.Sprintf("remove %s: quorate sets %s, and it cannot be changed", variable, flag)
 	}
-	return fmt.Sprintf("remove %s; to change the value, append %s=VALUE to the container's args (the last flag wins)", variable, flag)
+	return fmt.Sprintf("remove %s. To change the value, append %s=VALUE to the container's args (the last flag wins)", variable, flag)
 }
 
 // flagWithSpace matches a flag and its value written as one argument, such as "--cache 35%".

@@ -125,8 +125,9 @@ func (w *Workload) placementFindings() []Finding {
 	}
 	if len(p.zones) < len(w.cluster.Zones) {
 		excluded := slices.DeleteFunc(slices.Clone(w.cluster.Zones), func(zone string) bool { return slices.Contains(p.zones, zone) })
-		out = append(out, w.finding(regions.CodePlacementWeakened, "zones", "allow all zones, or remove those zones from the cluster's "+
-			"zones in the topology", "its nodeSelector or node affinity excludes %s, which the topology lists under zones",
+		out = append(out, w.finding(regions.CodePlacementWeakened, "zones", "allow all zones in the pod template, or remove the "+
+			"excluded zones from the cluster's zones in the topology", "its nodeSelector or node affinity excludes %s, which the "+
+			"topology lists under zones",
 			strings.Join(excluded, ", ")))
 	}
 	return out

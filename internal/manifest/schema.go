@@ -118,7 +118,7 @@ func (s *schemaWalk) list(items []any, field reflect.StructField) {
 			key := [3]string{fmt.Sprint(entry[mergeKey]), cmp.Or(protocol, string(corev1.ProtocolTCP)), unsatisfiable}
 			s.enter("[" + mergeKey + "=" + key[0] + "]")
 			if slices.Contains(seen, key) {
-				s.report(regions.CodeDuplicateEntry, "keep one of them; to change an existing entry, use a strategic merge patch",
+				s.report(regions.CodeDuplicateEntry, "remove the duplicate. To change an existing entry, use a strategic merge patch",
 					"is listed twice, which server-side apply rejects")
 			}
 			seen = append(seen, key)

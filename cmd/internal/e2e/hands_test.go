@@ -78,7 +78,7 @@ func (b *bank) setsImage() {
 		b.t.Error("a run began")
 	}
 	refused := b.expect(12, "apply", "--auto-approve", "--force-manager", "somebody-else")
-	if !strings.Contains(refused.stdout, "quorate apply --force-manager somebody;") {
+	if !strings.Contains(refused.stdout, "quorate apply --force-manager somebody`") {
 		b.t.Errorf("the refusal names no command:\n%s", refused.stdout)
 	}
 	b.expect(0, "apply", "--auto-approve", "--force-manager", "somebody")
