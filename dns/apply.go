@@ -17,7 +17,7 @@ type ConflictError struct {
 
 // Error names the set, what was expected and what was found.
 func (e *ConflictError) Error() string {
-	return fmt.Sprintf("%s %s %s: the record changed after the plan was made (found %s, expected %s); re-run the command",
+	return fmt.Sprintf("cannot %s %s %s: the DNS record changed after the plan was made (found %s, expected %s). Re-run the command",
 		e.Change.Action, e.Change.Name, e.Change.Type, listed(e.Found), listed(e.Change.Before))
 }
 
@@ -30,7 +30,7 @@ type OvertakenError struct {
 
 // Error names the set, and what was found.
 func (e *OvertakenError) Error() string {
-	return fmt.Sprintf("%s %s %s: the update succeeded, but another client has since changed the record to %s; re-run the command",
+	return fmt.Sprintf("%s %s %s: the update succeeded, but another client has since changed the DNS record to %s. Re-run the command",
 		e.Change.Action, e.Change.Name, e.Change.Type, listed(e.Found))
 }
 

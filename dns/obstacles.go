@@ -35,8 +35,8 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 		return why
 	}
 	if values, ok := z.at(name, TypeCNAME); ok {
-		return "the name has a CNAME record to " + values + ", and no other record can coexist with a CNAME (RFC 1034 §3.6.2); delete " +
-			"the CNAME record"
+		return "the name has a CNAME record to " + values + ", and no other DNS record can coexist with a CNAME (RFC 1034 §3.6.2). " +
+			"Delete the CNAME record"
 	}
 	for _, above := range ancestors(name) {
 		if z.apex != "" && !Within(above, z.apex) {
@@ -55,8 +55,8 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 // withoutOwnership is why no ownership record can stand below the name, which it is written together with.
 func (z surroundings) withoutOwnership(name string) string {
 	if values, ok := z.at(name, TypeDNAME); ok {
-		return "a DNAME record redirects all subdomains of the name to " + values + ", including quorate's ownership record; delete the " +
-			"DNAME record"
+		return "a DNAME record redirects all subdomains of the name to " + values + ", so quorate cannot create its ownership TXT " +
+			"record; delete the DNAME record"
 	}
 	for _, t := range []Type{TypeCNAME, TypeDNAME, TypeNS} {
 		if values, ok := z.at(OwnerName(name), t); ok {

@@ -172,7 +172,7 @@ func (e *DeleteCapError) Error() string {
 	if e.Earlier > 0 {
 		after = fmt.Sprintf(", in addition to %d deleted recently", e.Earlier)
 	}
-	return fmt.Sprintf("refusing to delete %d of %d DNS names of cluster %s%s: the limit is %d%%; check that you are using the correct "+
+	return fmt.Sprintf("refusing to delete %d of %d DNS names of cluster %s%s: the limit is %d%%. Check that you are using the correct "+
 		"topology and cluster, then pass --allow-deletes", e.Deleted, e.Total, e.Cluster, after, DeleteCapPercent)
 }
 

@@ -76,14 +76,14 @@ func (r *reconciler) findHidden(zone surroundings) {
 func (r *reconciler) hidden(zone surroundings, name string, before, after existence) string {
 	reverse := r.w.Forward != "" // what a wildcard says there of an address without a replica is right
 	if wildcard, _ := zone.wildcard(name, after); wildcard != "" && !reverse {
-		return "the wildcard record " + wildcard + " would match this name whenever its own record is absent; delete the wildcard " +
-			"record, or use another DNS zone"
+		return "the wildcard record " + wildcard + " would answer queries for this name whenever the name has no DNS record. Delete the " +
+			"wildcard record, or use another DNS zone"
 	}
 	wildcard, missing := zone.wildcard(name, before)
 	ours := missing == name || !reverse && Within(missing, r.w.Zone)
 	if wildcard == "" || ours || r.blind {
 		return ""
 	}
-	return "the wildcard record " + wildcard + " currently matches all names under " + missing + ", and creating this name would stop " +
-		"that (RFC 4592 §3.3.1); first add the wildcard *." + missing + " with the same records"
+	return "creating this name would stop the wildcard record " + wildcard + " from matching names under " + missing +
+		" (RFC 4592 §3.3.1). First add the wildcard *." + missing + " with the same records"
 }

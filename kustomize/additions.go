@@ -82,7 +82,7 @@ func patchList(entries []patchEntry) (string, error) {
 	}
 	text, err := indented(entries)
 	if err != nil {
-		return "", fmt.Errorf("write the patches: %w", err)
+		return "", fmt.Errorf("cannot write the patches: %w", err)
 	}
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	for i, line := range lines {
@@ -134,7 +134,7 @@ func clusterPatch(t *regions.Topology, c regions.Cluster) (string, error) {
 	}
 	text, err := indented(out)
 	if err != nil {
-		return "", fmt.Errorf("write the overrides for cluster %s: %w", c.Name, err)
+		return "", fmt.Errorf("cannot write the overrides for cluster %s: %w", c.Name, err)
 	}
 	return text, nil
 }

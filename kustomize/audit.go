@@ -25,7 +25,8 @@ func (a Audit) check(place string, port int) []error {
 		errs = append(errs, a.Prepare.check(place+".prepare", port)...)
 	}
 	if a.Read.Value == "" || !strings.Contains(strings.Join(a.Write.Argv, " "), targetDecimal) {
-		errs = append(errs, fmt.Errorf("%s: write must contain %s, and read.value is required", place, targetDecimal))
+		errs = append(errs, fmt.Errorf("%s: the field \"write\" must contain %s, and the field \"read.value\" is required", place,
+			targetDecimal))
 	}
 	return errs
 }

@@ -31,7 +31,7 @@ func (r *baseReader) withoutLiveFields(file string, docs []*yaml.Node) []*yaml.N
 	encoder.SetIndent(2)
 	for _, doc := range kept {
 		if err := encoder.Encode(doc); err != nil {
-			r.report(file, doc.Line, "write the manifest without server-populated fields: %w", err)
+			r.report(file, doc.Line, "cannot write the manifest without server-populated fields: %w", err)
 			return docs
 		}
 	}

@@ -67,7 +67,7 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names around) {
 		Metadata   struct{ Name string }
 	}
 	if err := doc.Decode(&object); err != nil {
-		r.report(file, doc.Line, "read the manifest: %w", err)
+		r.report(file, doc.Line, "cannot read the manifest: %w", err)
 		return
 	}
 	if object.Metadata.Name == "" && object.Kind != "" && !strings.HasSuffix(object.Kind, "List") {
@@ -83,7 +83,7 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names around) {
 	case ref.Is("List"), ref.Is("StatefulSetList"), ref.Is("NamespaceList"):
 		var list struct{ Items []yaml.Node }
 		if err := doc.Decode(&list); err != nil {
-			r.report(file, doc.Line, "read the list: %w", err)
+			r.report(file, doc.Line, "cannot read the items of the List manifest: %w", err)
 		}
 		for i := range list.Items {
 			r.readObject(file, &list.Items[i], names)
@@ -108,7 +108,7 @@ func (r *baseReader) readSet(file string, doc *yaml.Node, name string, names aro
 	}
 	found := foundSet{written: name, name: names.prefix + name + names.suffix}
 	if err := doc.Decode(&set); err != nil {
-		r.report(file, doc.Line, "read StatefulSet %s: %w", found.name, err)
+		r.report(file, doc.Line, "cannot read StatefulSet %s: %w", found.name, err)
 		return
 	}
 	if set.Spec.ServiceName != "" {

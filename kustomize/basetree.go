@@ -44,11 +44,11 @@ func (t *baseTree) load(dir string) error {
 	t.loaded = append(t.loaded, dir)
 	files, err := fs.Sub(t.root, dir)
 	if err != nil {
-		return fmt.Errorf("read spec.base: %w", err)
+		return fmt.Errorf("cannot read spec.base: %w", err)
 	}
 	return fs.WalkDir(files, ".", func(below string, d fs.DirEntry, err error) error {
 		if err != nil && below == "." {
-			return fmt.Errorf("read spec.base: %w", err)
+			return fmt.Errorf("cannot read spec.base: %w", err)
 		}
 		name := path.Join(dir, below)
 		_, read := t.files[name]

@@ -101,7 +101,7 @@ func (r *besideReader) file(name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is a symlink that points outside the topology's directory: replace the symlink with a copy of the "+
 			"file", name)
 	case err != nil:
-		return nil, fmt.Errorf("read %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read %s: %w", name, err)
 	case !info.Mode().IsRegular():
 		return nil, misnamed(name + " is not a file")
 	}
@@ -109,7 +109,7 @@ func (r *besideReader) file(name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s takes the total size of components and patches over the limit of %d MiB", name, maxBesideBytes>>20)
 	}
 	if r.files[name], err = fs.ReadFile(r.root, real); err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read %s: %w", name, err)
 	}
 	return r.files[name], nil
 }
@@ -121,7 +121,7 @@ func (r *besideReader) directory(dir string) error {
 		case errors.Is(err, fs.ErrNotExist):
 			return misnamed("directory " + dir + " not found in the topology's directory")
 		case err != nil:
-			return fmt.Errorf("read %s: %w", dir, err)
+			return fmt.Errorf("cannot read %s: %w", dir, err)
 		case d.IsDir() && d.Name() == ".git":
 			return fs.SkipDir
 		case d.IsDir() || d.Name() == ".git" || r.linksToDirectory(name, d): // a mounted ConfigMap has a link to its present files

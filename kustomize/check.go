@@ -38,8 +38,8 @@ func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map
 		errs = append(errs, checkNamed(set, objects)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
-		errs = append(errs, fmt.Errorf("StatefulSet %s is not listed in the cluster's pools: add it to pools (with 0 replicas if it "+
-			"should not run in this cluster), or remove it from spec.base", name))
+		errs = append(errs, fmt.Errorf("StatefulSet %s is not listed in the cluster's pools field in the topology. Add it to pools "+
+			"(with 0 replicas if it should not run in this cluster), or remove it from spec.base", name))
 	}
 	errs = append(errs, checkJobTTL(objects)...)
 	errs = append(errs, checkAutoscaled(t.Pools(c), objects)...)

@@ -29,8 +29,8 @@ func checkAutoscaled(pools []regions.PoolSize, objects []map[string]any) []error
 		case !scaled:
 		case o["kind"] == verticalAutoscaler:
 			errs = append(errs, fmt.Errorf("%s %s would restart pods of StatefulSet %s to resize them, in several clusters at once and "+
-				"without checking the quorum: set updatePolicy: {updateMode: \"Off\"} to get recommendations only, or remove it from "+
-				"spec.base", o["kind"], nameOf(o), set))
+				"without checking the quorum. Set updatePolicy: {updateMode: \"Off\"} to get recommendations only, or remove the "+
+				"autoscaler from spec.base", o["kind"], nameOf(o), set))
 		default:
 			errs = append(errs, fmt.Errorf("%s %s scales StatefulSet %s and could remove replicas without checking the quorum: remove "+
 				"the autoscaler from spec.base, and set the replica count in the topology", o["kind"], nameOf(o), set))

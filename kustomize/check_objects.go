@@ -44,8 +44,8 @@ func checkGoverned(set map[string]any, objects []map[string]any) error {
 	labels, _ := field(set, "spec", "template", "metadata", "labels").(map[string]any)
 	for _, key := range slices.Sorted(maps.Keys(selector)) {
 		if have, ok := labels[key]; !ok || !reflect.DeepEqual(have, selector[key]) {
-			return fmt.Errorf("governing Service %s selects pods with %s=%v, but the pods of StatefulSet %s have %s, so quorate cannot "+
-				"discover their addresses: %s", service, key, selector[key], name, labelText(key, have, ok), anotherService)
+			return fmt.Errorf("governing Service %s selects pods with %s=%v, but the pods of StatefulSet %s have %s. quorate cannot "+
+				"discover the pod addresses: %s", service, key, selector[key], name, labelText(key, have, ok), anotherService)
 		}
 	}
 	return nil
@@ -53,7 +53,7 @@ func checkGoverned(set map[string]any, objects []map[string]any) error {
 
 // anotherService is the advice about a Service that does not find all pods of its StatefulSet. That may be intended: Patroni
 // has a Service that only leads to the leader.
-const anotherService = "fix the selector or, if the Service intentionally selects only the leader, set spec.serviceName to a headless " +
+const anotherService = "fix the selector. If the Service intentionally selects only the leader, set spec.serviceName to a headless " +
 	"Service that selects all pods"
 
 func labelText(key string, value any, has bool) string {

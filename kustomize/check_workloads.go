@@ -19,8 +19,8 @@ func checkWorkloads(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {
 		if o["sops"] != nil {
-			errs = append(errs, fmt.Errorf("%s %s is encrypted with SOPS, which quorate does not decrypt: create the object in the "+
-				"clusters separately, remove it from spec.base, and reference it by name", o["kind"], nameOf(o)))
+			errs = append(errs, fmt.Errorf("%s %s is encrypted with SOPS, which quorate does not decrypt. Remove the object from "+
+				"spec.base and create it in each cluster separately. Your manifests can still reference it by name", o["kind"], nameOf(o)))
 		}
 		for _, err := range checkWorkload(o) {
 			if err != nil {
@@ -145,8 +145,8 @@ func checkImage(container, image any) error {
 	}
 	if _, err := reference.ParseNormalizedNamed(name); err != nil {
 		if left := regions.Unfilled(name); left != "" {
-			return fmt.Errorf("container %v has an invalid image reference %q: %s, and quorate does not substitute variables; set the "+
-				"value, or substitute it when you generate spec.base", container, name, left)
+			return fmt.Errorf("container %v has an invalid image reference %q: %s, and quorate does not substitute variables. Write the "+
+				"literal image name, or substitute the variable when you generate spec.base", container, name, left)
 		}
 		return fmt.Errorf("container %v has an invalid image reference %q: %w", container, name, err)
 	}

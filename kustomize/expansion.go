@@ -38,15 +38,15 @@ func parseTemplate(name, source string) (fileTemplate, error) {
 	m := fileTemplate{name: name, trees: map[string]*parse.Tree{}}
 	shared, err := fs.Glob(profiles.Shared(), "*.tmpl")
 	if err != nil {
-		return m, fmt.Errorf("list the shared profile templates: %w", err)
+		return m, fmt.Errorf("cannot list the shared profile templates: %w", err)
 	}
 	for _, file := range shared {
 		text, err := fs.ReadFile(profiles.Shared(), file)
 		if err != nil {
-			return m, fmt.Errorf("read a shared profile template: %w", err)
+			return m, fmt.Errorf("cannot read a shared profile template: %w", err)
 		}
 		if err := m.parse(file, string(text)); err != nil {
-			return m, fmt.Errorf("parse a shared profile template: %w", err)
+			return m, fmt.Errorf("cannot parse a shared profile template: %w", err)
 		}
 	}
 	return m, m.parse(name, source)

@@ -24,7 +24,7 @@ func (h Hook) Done(output string) bool {
 func (h Hook) Extract(output string) (string, error) {
 	re, err := regexp.Compile(h.Value)
 	if err != nil {
-		return "", fmt.Errorf("compile the output pattern for %q: %w", strings.Join(h.Argv, " "), err)
+		return "", fmt.Errorf("cannot compile the output pattern for %q: %w", strings.Join(h.Argv, " "), err)
 	}
 	m := re.FindStringSubmatch(output)
 	if len(m) != 2 {
@@ -65,15 +65,15 @@ func (o Obstacle) Answer(stdout string, err error, away ...string) []string {
 		return nil
 	}
 	why, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-	return []string{fmt.Sprintf("could not check %s (%s); at worst, this blocks only the last step of the upgrade (finalization)",
-		o.Asks, why)}
+	return []string{fmt.Sprintf("could not check %s (%s). This does not affect the rolling update, but finalization (the last step of "+
+		"the upgrade) may be blocked", o.Asks, why)}
 }
 
 // Numbers returns the numbers that Read has printed.
 func (a Audit) Numbers(output string) (map[int]bool, error) {
 	re, err := regexp.Compile(a.Read.Value)
 	if err != nil {
-		return nil, fmt.Errorf("compile the output pattern for %q: %w", strings.Join(a.Read.Argv, " "), err)
+		return nil, fmt.Errorf("cannot compile the output pattern for %q: %w", strings.Join(a.Read.Argv, " "), err)
 	}
 	out := map[int]bool{}
 	for _, m := range re.FindAllStringSubmatch(output, -1) {

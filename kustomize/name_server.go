@@ -68,18 +68,18 @@ type nameServerValues struct {
 func renderNameServer(files map[string][]byte, dir string, t *regions.Topology, c regions.Cluster, services map[string]string) error {
 	v, err := newNameServerValues(services, t, c)
 	if err != nil {
-		return fmt.Errorf("render the in-cluster DNS server: %w", err)
+		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
 	to := path.Join(dir, nameServerDir)
 	if err := expandTemplates(files, nameServerTemplates, nameServerDir, to, v); err != nil {
-		return fmt.Errorf("render the in-cluster DNS server: %w", err)
+		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
 	// The Deployment contains the digest of the Corefile, so that has to be written first.
 	if v.Digest, err = nameServerDigest(t, files[path.Join(to, "Corefile")]); err != nil {
-		return fmt.Errorf("render the in-cluster DNS server: %w", err)
+		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
 	if err := expandTemplates(files, nameServerTemplates, nameServerDir, to, v); err != nil {
-		return fmt.Errorf("render the in-cluster DNS server: %w", err)
+		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func nameServerDigest(t *regions.Topology, corefile []byte) (string, error) {
 	}
 	encoded, err := json.Marshal(told)
 	if err != nil {
-		return "", fmt.Errorf("hash the DNS configuration of %s: %w", t.Metadata.Name, err)
+		return "", fmt.Errorf("cannot hash the DNS configuration of %s: %w", t.Metadata.Name, err)
 	}
 	sum := sha256.Sum256(encoded)
 	return "sha256:" + hex.EncodeToString(sum[:]), nil

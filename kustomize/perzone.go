@@ -49,8 +49,8 @@ func zonesProblem(t *regions.Topology) []error {
 	var errs []error
 	for _, c := range t.OrderedClusters() {
 		if len(c.Zones) == 0 {
-			errs = append(errs, fmt.Errorf("spec.regions: cluster %s lists no zones, but locality.zone statefulSetPerZone needs them to "+
-				"create one StatefulSet per availability zone", c.Name))
+			errs = append(errs, fmt.Errorf("spec.regions: cluster %s lists no zones. List its availability zones, because "+
+				"`locality.zone: statefulSetPerZone` creates one StatefulSet per zone", c.Name))
 		}
 	}
 	return errs

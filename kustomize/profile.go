@@ -163,7 +163,7 @@ func loadProfile(name string, how reach) (Profile, error) {
 		}
 		dir, err := fs.Sub(profiles.FS(), name)
 		if err != nil {
-			return Profile{}, fmt.Errorf("open profile %s: %w", name, err)
+			return Profile{}, fmt.Errorf("cannot open profile %s: %w", name, err)
 		}
 		p, err := readProfile(dir, path.Join("profiles", name), how)
 		if err != nil {
@@ -185,20 +185,20 @@ func readProfile(dir fs.FS, place string, how reach) (Profile, error) {
 	place = path.Join(place, "profile.yaml")
 	data, err := fs.ReadFile(dir, "profile.yaml")
 	if err != nil {
-		return Profile{}, fmt.Errorf("read %s: %w", place, err)
+		return Profile{}, fmt.Errorf("cannot read %s: %w", place, err)
 	}
 	if data, err = connect(data, how); err != nil {
-		return Profile{}, fmt.Errorf("decode %s: %w", place, err)
+		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, err)
 	}
 	var p Profile
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	dec.KnownFields(true)
 	if err := dec.Decode(&p); err != nil {
-		return Profile{}, fmt.Errorf("decode %s: %w", place, err)
+		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, err)
 	}
 	p.manifests = dir
 	if err := p.check(); err != nil {
-		return Profile{}, fmt.Errorf("check %s: %w", place, err)
+		return Profile{}, fmt.Errorf("invalid profile %s: %w", place, err)
 	}
 	return p, nil
 }
@@ -207,10 +207,10 @@ func readProfile(dir fs.FS, place string, how reach) (Profile, error) {
 func (p Profile) check() error {
 	var all *multierror.Error
 	if p.Name == "" {
-		all = multierror.Append(all, errors.New("name is missing"))
+		all = multierror.Append(all, errors.New("the field \"name\" is missing"))
 	}
 	if p.Model == "" {
-		all = multierror.Append(all, errors.New("model is missing"))
+		all = multierror.Append(all, errors.New("the field \"model\" is missing"))
 	}
 	for place, h := range map[string]*Hook{"hooks.init": p.Hooks.Init, "hooks.serves": p.Hooks.Serves, "hooks.noQuorum": p.Hooks.NoQuorum} {
 		if h != nil {

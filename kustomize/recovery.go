@@ -85,7 +85,7 @@ func (r *Recovery) check(place string, port int) []error {
 		errs = append(errs, errors.New(place+".addWithQuorumSince: must be versions in ascending order"))
 	}
 	if a := r.Advice; slices.Contains([]string{a.Alarm, a.Remove, a.Disarm, a.Compare}, "") {
-		errs = append(errs, errors.New(place+".advice: alarm, remove, disarm and compare are required"))
+		errs = append(errs, errors.New(place+".advice: the fields alarm, remove, disarm and compare are required"))
 	}
 	return errs
 }

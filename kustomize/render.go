@@ -48,7 +48,7 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 		return Rendering{}, err
 	}
 	if err := renderable(t, p, root); err != nil {
-		return Rendering{}, fmt.Errorf("render deployment %s: %w", t.Metadata.Name, err)
+		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
 	r := Rendering{Files: map[string][]byte{}}
 	var own userBase
@@ -61,10 +61,10 @@ func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rende
 		own.copyInto(r.Files)
 	}
 	if err != nil {
-		return Rendering{}, fmt.Errorf("render the base of deployment %s: %w", t.Metadata.Name, err)
+		return Rendering{}, fmt.Errorf("cannot render the base of deployment %s: %w", t.Metadata.Name, err)
 	}
 	if err := renderOverlays(&r, t, p, own); err != nil {
-		return Rendering{}, fmt.Errorf("render deployment %s: %w", t.Metadata.Name, err)
+		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
 	renderFounding(r.Files, t, p)
 	return r, nil
@@ -156,7 +156,7 @@ func renderable(t *regions.Topology, p Profile, base fs.FS) error {
 	var all *multierror.Error
 	all = multierror.Append(all, problems(t, base)...)
 	if m := t.Spec.Network.Mode; m != "" && m != "flat" {
-		all = multierror.Append(all, fmt.Errorf("spec.network.mode: %q is not supported yet; use flat", m))
+		all = multierror.Append(all, fmt.Errorf("spec.network.mode: %q is not supported yet; use \"flat\"", m))
 	}
 	return all.ErrorOrNil()
 }
@@ -166,13 +166,13 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 	var errs []error
 	s := t.Spec
 	if base != nil || s.Base != "" {
-		errs = append(errs, fmt.Errorf("spec.base: profile %s only supports its built-in manifests; use profile generic with your own "+
-			"manifests", s.Profile))
+		errs = append(errs, fmt.Errorf("spec.base: profile %s only supports its built-in manifests. To use your own manifests, set "+
+			"`spec.profile: generic`", s.Profile))
 	}
 	// Without certificates, a topology that asks for TLS would be rendered to run unencrypted.
 	if s.TLS.Mode != "disabled" && !t.Secure() {
-		errs = append(errs, fmt.Errorf("spec.tls.mode: %q is not supported yet; use %s, or disabled to run without TLS", s.TLS.Mode,
-			regions.TLSBuiltin))
+		errs = append(errs, fmt.Errorf("spec.tls.mode: %q is not supported yet; use \"%s\", or \"disabled\" to run without TLS",
+			s.TLS.Mode, regions.TLSBuiltin))
 	}
 	if z := s.Locality.Zone; z != "podLabel" && z != "none" && !t.SetPerZone() {
 		errs = append(errs, fmt.Errorf("spec.locality.zone: unknown value %q", z))

@@ -45,7 +45,7 @@ func (r Replication) check(place string, port int) []error {
 		}
 	}
 	if r.Name == "" || r.Rule == "" || r.Default == "" || len(r.Voters) == 0 || r.Fresh < 1 {
-		errs = append(errs, fmt.Errorf("%s: name, rule, voters, default and fresh are required", place))
+		errs = append(errs, fmt.Errorf("%s: the fields name, rule, voters, default and fresh are required", place))
 	}
 	return errs
 }
@@ -63,7 +63,8 @@ func (h Hooks) checkPlacement(port int) []error {
 	}
 	errs := h.Placement.check("hooks.placement", port)
 	if h.Placement.Value == "" || h.Placement.Internal < 1 || h.Replication == nil {
-		errs = append(errs, errors.New("hooks.placement: value, internal and hooks.replication are required"))
+		errs = append(errs, errors.New("hooks.placement requires the fields \"value\" and \"internal\", and hooks.replication must also "+
+			"be set"))
 	}
 	return errs
 }

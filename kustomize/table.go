@@ -116,7 +116,7 @@ func (t Table) check(place string, port int) []error {
 		errs = append(errs, fmt.Errorf("%s.rows is not allowed with format %s", place, FormatCSV))
 	}
 	if t.Name == "" || t.Key == "" || t.KeyValue == "" {
-		errs = append(errs, fmt.Errorf("%s: name, key and keyValue are required", place))
+		errs = append(errs, fmt.Errorf("%s: the fields name, key and keyValue are required", place))
 	}
 	if len(t.True)+len(t.Zero)+len(t.Empty)+len(t.Agree)+len(t.Same) == 0 && !t.Exact {
 		errs = append(errs, fmt.Errorf("%s: at least one rule is required (exact, mustBeTrue, mustBeZero, mustBeEmpty, mustAgree, "+

@@ -24,7 +24,7 @@ type templates []fileTemplate
 func readTemplates(manifests fs.FS, from string) (templates, error) {
 	entries, err := fs.ReadDir(manifests, from)
 	if err != nil {
-		return nil, fmt.Errorf("list the profile's templates: %w", err)
+		return nil, fmt.Errorf("cannot list the profile's templates: %w", err)
 	}
 	var out templates
 	for _, e := range entries {
@@ -40,11 +40,11 @@ func readTemplates(manifests fs.FS, from string) (templates, error) {
 func readTemplate(manifests fs.FS, from string) (fileTemplate, error) {
 	source, err := fs.ReadFile(manifests, from)
 	if err != nil {
-		return fileTemplate{}, fmt.Errorf("read the profile's template: %w", err)
+		return fileTemplate{}, fmt.Errorf("cannot read the profile's template: %w", err)
 	}
 	tmpl, err := parseTemplate(path.Base(from), string(source))
 	if err != nil {
-		return fileTemplate{}, fmt.Errorf("parse the profile's template: %w", err)
+		return fileTemplate{}, fmt.Errorf("cannot parse the profile's template: %w", err)
 	}
 	return tmpl, nil
 }
@@ -54,7 +54,7 @@ func (ts templates) expand(files map[string][]byte, to string, v any) error {
 	for _, tmpl := range ts {
 		out, err := tmpl.expand(v)
 		if err != nil {
-			return fmt.Errorf("expand the profile's template: %w", err)
+			return fmt.Errorf("cannot expand the profile's template: %w", err)
 		}
 		files[path.Join(to, tmpl.name)] = out
 	}
@@ -69,7 +69,7 @@ func expandTemplate(files map[string][]byte, manifests fs.FS, from, to string, v
 	}
 	out, err := tmpl.expand(v)
 	if err != nil {
-		return fmt.Errorf("expand the profile's template: %w", err)
+		return fmt.Errorf("cannot expand the profile's template: %w", err)
 	}
 	files[to] = out
 	return nil
@@ -82,7 +82,7 @@ func scalar(s string) (string, error) {
 	}
 	out, err := yaml.Marshal(s)
 	if err != nil {
-		return "", fmt.Errorf("write %q as YAML: %w", s, err)
+		return "", fmt.Errorf("cannot write %q as YAML: %w", s, err)
 	}
 	return strings.TrimSuffix(string(out), "\n"), nil
 }

@@ -59,7 +59,7 @@ func noKustomization(t *baseTree) error {
 		}
 	}
 	if t.isHelmChart(t.dir) {
-		return errors.New("spec.base is a Helm chart; " + helmAdvice + "; then set spec.base to that directory")
+		return errors.New("spec.base is a Helm chart; " + helmAdvice + ". Then set spec.base to the directory of that kustomization.yaml")
 	}
 	var manifests, below []string
 	for _, file := range slices.Sorted(maps.Keys(t.files)) {
@@ -130,8 +130,8 @@ func chooseContainer(pool, wanted string, containers []string) (string, error) {
 	case wanted != "" && slices.Contains(containers, wanted):
 		return wanted, nil
 	case wanted != "":
-		return "", fmt.Errorf("spec.container: StatefulSet %s has no container %q (available: %s); if your StatefulSets run different "+
-			"images, set them in spec.base and remove spec.image and spec.container", pool, wanted, strings.Join(containers, ", "))
+		return "", fmt.Errorf("spec.container: StatefulSet %s has no container %q (available: %s). If your StatefulSets run different "+
+			"images, set the images in spec.base, and remove spec.image and spec.container", pool, wanted, strings.Join(containers, ", "))
 	case len(containers) == 1:
 		return containers[0], nil
 	default:
@@ -152,10 +152,10 @@ func noSuchPool(c regions.Cluster, pool regions.PoolSize, sets []string) error {
 		there = "the StatefulSets " + strings.Join(sets, ", ")
 	}
 	if len(c.Pools) == 0 && len(sets) > 0 {
-		return fmt.Errorf("the replicas field requires a StatefulSet with the deployment's name, %q, but spec.base has %s; use pools: "+
-			"{%s: %d} instead", pool.Name, there, sets[0], pool.Replicas)
+		return fmt.Errorf("the topology's replicas field requires a StatefulSet named %q (metadata.name), but spec.base has %s. Replace "+
+			"replicas with pools: {%s: %d}", pool.Name, there, sets[0], pool.Replicas)
 	}
-	return fmt.Errorf("no StatefulSet matches pool %q: spec.base has %s", pool.Name, there)
+	return fmt.Errorf("the topology lists %q under pools, but no StatefulSet has that name: spec.base has %s", pool.Name, there)
 }
 
 func isYAML(name string) bool {

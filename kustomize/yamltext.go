@@ -90,7 +90,7 @@ func (r Rendering) CheckEncodings() regions.Problems {
 		out = append(out, regions.Problem{
 			Severity: regions.SeverityWarning, Code: regions.CodeDocumentsIgnored, Path: found[file],
 			Message: regions.InLine(file) + " is in UTF-16, so kustomize ignores all YAML documents after the first",
-			Hint:    "save it as UTF-8, then review the added changes with `quorate plan`",
+			Hint:    "save the file as UTF-8, then run `quorate plan` to review the objects that were ignored until now",
 		})
 	}
 	return out

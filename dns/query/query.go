@@ -56,7 +56,7 @@ func (a Answer) Prove(wanted ...netip.Addr) error {
 	want = slices.Compact(want)
 	switch {
 	case len(want) == 0:
-		return errors.New("cannot verify the DNS record: there is no expected address")
+		return errors.New("cannot verify the DNS record: no expected IP address was given")
 	case a.Rcode != "NOERROR":
 		return fmt.Errorf("the DNS server returned %s, expected %s", a.Rcode, list(want))
 	case !a.Authoritative:

@@ -73,8 +73,8 @@ func (it *item) add(c dns.Change) error {
 		it.prerequisites = append(it.prerequisites, held...)
 		it.deletes = append(it.deletes, &mdns.ANY{Hdr: mdns.RR_Header{Name: c.Name, Rrtype: code, Class: mdns.ClassANY}})
 	default:
-		return fmt.Errorf("%s %s %s: this action cannot change a record set from %d to %d values", c.Action, c.Name, c.Type,
-			len(before), len(after))
+		return fmt.Errorf("invalid DNS change %s %s %s: the action does not match the number of values (%d before, %d after)", c.Action,
+			c.Name, c.Type, len(before), len(after))
 	}
 	it.adds = append(it.adds, added...)
 	it.changes = append(it.changes, c)

@@ -27,8 +27,8 @@ func (e *RcodeError) Error() string {
 
 func (e *RcodeError) mend() string {
 	if e.Unsigned && (e.Rcode == mdns.RcodeNotAuth || e.Rcode == mdns.RcodeRefused) {
-		return fmt.Sprintf("the TSIG signature was not accepted, and no reason was given (PowerDNS never gives one): check that the "+
-			"key's name, algorithm and secret match the server's, and that the clocks are within %d seconds", fudge)
+		return fmt.Sprintf("the TSIG signature was not accepted, and no reason was given (PowerDNS never gives one). Check that the "+
+			"key's name, algorithm and secret match the server's. Check that the clocks are within %d seconds", fudge)
 	}
 	if e.Verb == "transfer" && refusesTransfer(e.Rcode) {
 		return "allow zone transfers (BIND: allow-transfer; Knot DNS: acl with action transfer; PowerDNS: TSIG-ALLOW-AXFR), and check " +
@@ -39,13 +39,13 @@ func (e *RcodeError) mend() string {
 	}
 	switch e.Rcode {
 	case mdns.RcodeRefused:
-		return "the server does not allow updates with this key or from this address (BIND: update-policy or allow-update; Knot DNS: " +
-			"acl; PowerDNS: TSIG-ALLOW-DNSUPDATE, ALLOW-DNSUPDATE-FROM), or does not host the zone"
+		return "the server does not allow updates with this key or from this address, or does not host the zone. Check its update " +
+			"permissions (BIND: update-policy or allow-update; Knot DNS: acl; PowerDNS: TSIG-ALLOW-DNSUPDATE, ALLOW-DNSUPDATE-FROM)"
 	case mdns.RcodeNotAuth:
 		return "the server is not the zone's primary, or does not accept this key for the zone: check the zone, the server and the " +
 			"key's permissions"
 	case mdns.RcodeNotZone:
-		return "a record name is outside the zone: check dns.zone and the publisher's zone"
+		return "a record name is outside the zone. Check that spec.dns.zone is within the zone configured for the DNS publisher"
 	case mdns.RcodeNotImplemented:
 		return "the server does not support DNS UPDATE: enable it (PowerDNS: dnsupdate=yes), or use the primary server"
 	case mdns.RcodeFormatError:
@@ -62,8 +62,8 @@ func (e *RcodeError) mend() string {
 func (e *RcodeError) mendQuery() string {
 	switch e.Rcode {
 	case mdns.RcodeRefused:
-		return "the server does not host the zone (check the publisher's zone), or does not allow queries with this key or from this " +
-			"address (BIND: allow-query)"
+		return "the server does not host the zone, or does not allow queries with this key or from this address. Check the zone name in " +
+			"the topology, and the server's query permissions (BIND: allow-query)"
 	case mdns.RcodeNotAuth:
 		return "the server is not the zone's primary, or does not accept this key for the zone: check the zone, the server and the key"
 	case mdns.RcodeNotImplemented, mdns.RcodeFormatError:
@@ -100,18 +100,18 @@ func (e *TSIGError) Error() string {
 func (e *TSIGError) mend() string {
 	switch e.Code {
 	case mdns.RcodeBadSig:
-		return "BADSIG: the server has a different secret for this key: copy the secret from the server again"
+		return "BADSIG: the server has a different secret for this key. Copy the secret from the server again"
 	case mdns.RcodeBadKey:
 		if e.Known {
 			return "BADKEY: the server knows this key, but does not authorise it for this operation (Knot DNS: action, " +
 				"update-owner-name and update-type in the zone's acl)"
 		}
-		return "BADKEY: the server has no key with this name and algorithm, or does not authorise it for this zone: check that both " +
-			"match the server's configuration"
+		return "BADKEY: the server has no key with this name and algorithm, or does not authorise the key for this zone. Check that the " +
+			"key name and algorithm match the server's configuration"
 	case mdns.RcodeBadTime:
-		return "BADTIME: " + e.skew() + ": synchronise the clocks (NTP)"
+		return "BADTIME: " + e.skew() + ". Synchronise the clocks (NTP)"
 	case mdns.RcodeBadTrunc:
-		return "BADTRUNC: a signature is truncated more than the receiver allows: configure the server to use full-length signatures"
+		return "BADTRUNC: a truncated TSIG signature was rejected as too short. Configure the server to use full-length signatures"
 	}
 	return fmt.Sprintf("TSIG error %d: check the server's log", e.Code)
 }
@@ -146,6 +146,6 @@ type NotHeldError struct {
 
 // Error names the set, and what the server holds instead.
 func (e *NotHeldError) Error() string {
-	return fmt.Sprintf("%s %s: the server accepted the update (NOERROR), but returns %s instead of %s: check for a conflicting record "+
-		"such as a CNAME, or for a concurrent update by another client", e.Name, e.Type, listed(e.Found), listed(e.Want))
+	return fmt.Sprintf("%s %s: the server accepted the update (NOERROR), but returns %s instead of %s. Check for a conflicting DNS "+
+		"record such as a CNAME, or for a concurrent update by another client", e.Name, e.Type, listed(e.Found), listed(e.Want))
 }

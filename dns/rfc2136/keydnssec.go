@@ -45,8 +45,8 @@ func (r *keyReader) addNumbered(file string, line int, name, number, secret stri
 		"157": "hmac-md5", "161": "hmac-sha1", "162": "hmac-sha224", "163": "hmac-sha256", "164": "hmac-sha384", "165": "hmac-sha512",
 	}[number]
 	if !isHMAC {
-		return fmt.Errorf("%s:%d: this dnssec-keygen file has no HMAC algorithm, so it is a DNSSEC or SIG(0) key, not a TSIG key: "+
-			"create one with tsig-keygen", file, line)
+		return fmt.Errorf("%s:%d: this dnssec-keygen file has no HMAC algorithm, so it is a DNSSEC or SIG(0) key, not a TSIG key. "+
+			"Create a TSIG key with tsig-keygen", file, line)
 	}
 	return r.add(file, line, name, algorithm, secret)
 }

@@ -128,8 +128,8 @@ func (r *asker) soa(ctx context.Context) (*mdns.SOA, error) {
 			return soa, nil
 		}
 	}
-	return nil, fmt.Errorf("DNS server %s is not authoritative for zone %s: specify the primary server, and the zone name exactly as "+
-		"configured on it", r.p.cfg.Server, r.zone)
+	return nil, fmt.Errorf("DNS server %s is not authoritative for zone %s. Specify the zone's primary server, and check that the zone "+
+		"name matches that server's configuration", r.p.cfg.Server, r.zone)
 }
 
 // read asks for all that may matter to the names.

@@ -76,7 +76,7 @@ func (s *session) send(ctx context.Context, msgs []*mdns.Msg) (*connection, []re
 		wire, chain, err := sign(m, s.key, s.p.cfg.Now)
 		if err != nil {
 			c.end(err)
-			return nil, nil, fmt.Errorf("encoding a DNS message: %w", err)
+			return nil, nil, fmt.Errorf("cannot encode a DNS message: %w", err)
 		}
 		requests[i].chain = chain
 		framed = frame(framed, wire)

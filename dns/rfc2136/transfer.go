@@ -36,7 +36,7 @@ func (p *Publisher) transferOver(stream io.ReadWriter, zone string) (*transferRe
 	query := new(mdns.Msg).SetAxfr(zone)
 	wire, chain, err := sign(query, p.cfg.Transfer, p.cfg.Now)
 	if err != nil {
-		return nil, fmt.Errorf("encoding a DNS message: %w", err)
+		return nil, fmt.Errorf("cannot encode a DNS message: %w", err)
 	}
 	if _, err := stream.Write(frame(nil, wire)); err != nil {
 		return nil, err

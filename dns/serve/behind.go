@@ -33,7 +33,7 @@ func (s *Server) Behind(ctx context.Context) []string {
 	for i, err := range errs {
 		if err != nil {
 			cluster := s.watchers[i].source.Cluster
-			s.log.Debug("DNS records of cluster may be stale", "cluster", cluster, "error", err)
+			s.log.Debug("a cluster's DNS records may be stale", "cluster", cluster, "error", err)
 			out = append(out, cluster)
 		}
 	}

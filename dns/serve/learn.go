@@ -51,7 +51,7 @@ func (s *Server) learn(known knownState) error {
 	var problems *multierror.Error
 	for _, c := range known.Clusters {
 		if err := s.learnCluster(c, known.Kept); err != nil {
-			problems = multierror.Append(problems, fmt.Errorf("ignoring the saved records of cluster %s: %w", c.Name, err))
+			problems = multierror.Append(problems, fmt.Errorf("ignoring the saved DNS records of cluster %s: %w", c.Name, err))
 		}
 	}
 	s.learnSeeds(known.Seeds)
@@ -74,8 +74,8 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	}
 	if region := s.topology.RegionOf(c.Name); region != c.Region || w.source.Namespace != c.Namespace ||
 		!maps.Equal(w.source.Services, c.Services) {
-		return fmt.Errorf("they were saved for namespace %s, region %s and Services %v, but the cluster now has namespace %s, region %s "+
-			"and Services %v", c.Namespace, c.Region, c.Services, w.source.Namespace, region, w.source.Services)
+		return fmt.Errorf("the records were saved for namespace %s, region %s and Services %v, but the cluster now has namespace %s, "+
+			"region %s and Services %v", c.Namespace, c.Region, c.Services, w.source.Namespace, region, w.source.Services)
 	}
 	if err := s.checkAge(kept, c.Known); err != nil {
 		return err
@@ -113,11 +113,12 @@ const clockStep = 24 * time.Hour
 func (s *Server) checkAge(kept, known time.Time) error {
 	now := s.now()
 	if age := now.Sub(kept); age > expire*time.Second {
-		return fmt.Errorf("they were saved %s ago and have not been refreshed since (maximum age: %s)", age.Round(time.Hour),
+		return fmt.Errorf("the records were saved %s ago and have not been refreshed since (maximum age: %s)", age.Round(time.Hour),
 			expire*time.Second)
 	}
 	if last := latest(kept, known); last.Sub(now) > clockStep {
-		return fmt.Errorf("their timestamp %s is in the future, so their age is unknown; check the system clock", last.Format(time.RFC3339))
+		return fmt.Errorf("the records' timestamp %s is in the future, so their age is unknown; check the system clock",
+			last.Format(time.RFC3339))
 	}
 	return nil
 }

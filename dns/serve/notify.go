@@ -143,16 +143,16 @@ func (n *notifier) send(ctx context.Context, s *snapshot) error {
 	fault := n.signatureFault(reply)
 	switch {
 	case fault != "":
-		return fmt.Errorf("notify %s: %s", n.target.Address, fault)
+		return fmt.Errorf("NOTIFY to %s failed: %s", n.target.Address, fault)
 	case err != nil:
-		return fmt.Errorf("notify %s: %w", n.target.Address, err)
+		return fmt.Errorf("NOTIFY to %s failed: %w", n.target.Address, err)
 	case n.key.provider != nil && reply.IsTsig() == nil:
-		return fmt.Errorf("notify %s: the response has no TSIG signature", n.target.Address)
+		return fmt.Errorf("NOTIFY to %s failed: the response has no TSIG signature", n.target.Address)
 	case reply.Rcode != mdns.RcodeSuccess:
-		return fmt.Errorf("notify %s: the server returned %s: check that it is a secondary for %s and accepts NOTIFY from this address",
-			n.target.Address, mdns.RcodeToString[reply.Rcode], s.origin)
+		return fmt.Errorf("NOTIFY to %s failed: the server returned %s. Check that the server is a secondary for %s and accepts NOTIFY "+
+			"from this address", n.target.Address, mdns.RcodeToString[reply.Rcode], s.origin)
 	case reply.Opcode != mdns.OpcodeNotify:
-		return errors.New("notify " + n.target.Address + ": the response is for a different query")
+		return errors.New("NOTIFY to " + n.target.Address + " failed: the response is for a different query")
 	}
 	return nil
 }

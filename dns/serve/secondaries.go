@@ -91,8 +91,8 @@ func (t *transfers) compare(log *slog.Logger, secondary netip.Addr, has uint32) 
 	if !t.ahead.isNews(canonicalAddr(secondary), serialLess(served+aheadBy, has)) {
 		return
 	}
-	log.Warn("secondary DNS server has a higher SOA serial than this server and ignores updates until this server's serial exceeds it; "+
-		"unless it also has another primary, force a transfer with `rndc retransfer ZONE` or `knotc zone-retransfer ZONE`",
+	log.Warn("secondary DNS server has a higher SOA serial than this server, so it ignores zone updates until this server's serial is "+
+		"higher. If the secondary has no other primary, force a transfer with `rndc retransfer ZONE` or `knotc zone-retransfer ZONE`",
 		"secondary", secondary, "has", has, "served", served, "passed", passes(has, t.zone.now()))
 }
 

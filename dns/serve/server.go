@@ -117,8 +117,8 @@ func (c Config) check() error {
 	seen := map[string]bool{}
 	for _, s := range c.Sources {
 		if s.connector() == nil || len(s.Services) == 0 || seen[s.Cluster] {
-			problems = multierror.Append(problems, fmt.Errorf("DNS server: source %q needs a client, at least one Service, and a unique "+
-				"cluster name", s.Cluster))
+			problems = multierror.Append(problems, fmt.Errorf("DNS server: watched cluster %q needs a Kubernetes client, at least one "+
+				"Service, and a unique name", s.Cluster))
 		}
 		seen[s.Cluster] = true
 	}

@@ -40,12 +40,12 @@ func (s *Server) restoreState(ctx context.Context, state State) (after *uint32) 
 	}
 	after, err := s.restore(ctx, state.Load)
 	if err != nil {
-		s.log.Error("failed to restore some or all of the saved state; queries for clusters without known records return SERVFAIL until "+
-			"those clusters are synced", "error", err)
+		s.log.Error("failed to restore some or all of the saved state. Queries for a cluster with no known DNS records return SERVFAIL "+
+			"until that cluster is synced", "error", err)
 	}
 	if _, foreign := errors.AsType[foreignState](err); foreign {
-		s.log.Error("the existing saved state will not be overwritten, so saving is disabled: choose another location for the state, or " +
-			"delete it")
+		s.log.Error("saving is disabled so that the existing saved state is not overwritten. Delete the saved state, or choose another " +
+			"location")
 		s.state = nil
 	}
 	return after
@@ -71,8 +71,8 @@ func (s *Server) share(ctx context.Context) {
 		defer cancel()
 		err := s.shared.Update(ctx, s.merge)
 		if err != nil && !told {
-			s.log.Warn("failed to share state with other DNS servers; a server that starts without saved state while a cluster is "+
-				"unreachable may return SERVFAIL for that cluster", "error", err)
+			s.log.Warn("failed to share state with other DNS servers. If one of those servers starts without saved state, it may return "+
+				"SERVFAIL for unreachable clusters", "error", err)
 		}
 		told = err != nil
 	})

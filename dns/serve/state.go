@@ -228,7 +228,7 @@ func (f StateFile) Save(_ context.Context, data []byte) error {
 		err = pending.Replace(string(f))
 	}
 	if err != nil {
-		return fmt.Errorf("save the DNS server state to %s: %w", f, err)
+		return fmt.Errorf("cannot save the DNS server state to %s: %w", f, err)
 	}
 	// the file is in its place; a directory that may not be read, or some file systems, cannot do it
 	_ = atomicfile.SyncDir(filepath.Dir(string(f)))

@@ -131,10 +131,11 @@ func (e Entry) against(k claim) (why, note string) {
 	for _, name := range names {
 		switch {
 		case k.zone == name:
-			return fmt.Sprintf("%s already handles %s: remove it first, or keep using it instead of a stub entry", k.by, bare(name)), ""
+			return fmt.Sprintf("%s already handles %s. Remove that configuration first, or keep it and do not add a stub entry", k.by,
+				bare(name)), ""
 		case dns.Within(k.zone, name):
-			return fmt.Sprintf("%s handles %s, a subdomain of %s, and would take precedence over the stub entry: remove it first", k.by,
-				bare(k.zone), bare(name)), ""
+			return fmt.Sprintf("%s handles %s, a subdomain of %s, and would take precedence over the stub entry. Remove that "+
+				"configuration first", k.by, bare(k.zone), bare(name)), ""
 		}
 	}
 	switch {
@@ -144,8 +145,8 @@ func (e Entry) against(k claim) (why, note string) {
 		return "", fmt.Sprintf("%s serves its own records for %s; the stub entry shadows any records under %s", k.by, bare(k.zone),
 			bare(e.Zone))
 	case k.holds:
-		return fmt.Sprintf("%s serves its own records for %s, and the stub entry would shadow any records under %s; if there are none, "+
-			"pass --force", k.by, bare(k.zone), bare(e.Zone)), ""
+		return fmt.Sprintf("%s serves its own records for %s, and the stub entry would shadow any records under %s. If no such DNS "+
+			"records exist, pass --force", k.by, bare(k.zone), bare(e.Zone)), ""
 	}
 	return "", fmt.Sprintf("%s forwards %s; the stub entry takes precedence for %s", k.by, bare(k.zone), bare(e.Zone))
 }

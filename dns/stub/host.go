@@ -35,8 +35,8 @@ func (c *corefile) host() (Host, error) {
 			z := zoneOf(key.text)
 			if z.unknown {
 				unknown = &SyntaxError{
-					Line: b.line, Why: "cannot determine whether this is the server block for `.`, whose port the stub entry must use: " +
-						"replace " + key.text + " with the literal zone name",
+					Line: b.line, Why: "cannot determine whether this server block serves the root zone (`.`). The stub entry must use " +
+						"the same port as the root zone, so replace " + key.text + " with the literal zone name",
 				}
 			}
 			if z.name != "." || found && portOf(z.port) != portOf(out.Port) {
@@ -53,8 +53,8 @@ func (c *corefile) host() (Host, error) {
 			out.Bind = append(out.Bind, slices.DeleteFunc(bound, func(a string) bool { return slices.Contains(out.Bind, a) })...)
 			if everywhere && len(out.Bind) > 0 {
 				return out, &SyntaxError{
-					Line: b.line, Why: "one server block for `.` listens on all addresses and another binds specific addresses, and the " +
-						"stub entry cannot match both: set `bind` in both blocks",
+					Line: b.line, Why: "one server block for the root zone (`.`) listens on all addresses, but another binds specific " +
+						"addresses. The stub entry cannot match both: set `bind` in both blocks",
 				}
 			}
 		}

@@ -177,8 +177,8 @@ func (in Input) stubValue() (string, error) {
 	var addresses []string
 	for _, to := range in.Entry.Domains[0].To {
 		if to.Port() != dnsPort && to.Addr().Is6() {
-			return "", fmt.Errorf("kube-dns stubDomains do not support a port with an IPv6 address, and %s does not use port %d: use an "+
-				"IPv4 address", to, dnsPort)
+			return "", fmt.Errorf("cannot forward to %s: kube-dns stubDomains support IPv6 addresses only on port %d. Use an IPv4 "+
+				"address", to, dnsPort)
 		}
 		addresses = append(addresses, quoted(servers([]netip.AddrPort{to})))
 	}

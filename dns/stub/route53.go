@@ -12,8 +12,8 @@ func (in Input) planResolverRule() Edit {
 	rule := "quorate-" + in.Entry.Deployment
 	edit := Edit{Object: "Route 53 Resolver", Key: "rule " + rule, State: Unseen}
 	if _, hasAddOn := in.Main.Data[CorefileKey]; hasAddOn && in.Around.EKSAutoMode {
-		edit.Notes = append(edit.Notes, "EKS Auto Mode nodes do not read "+in.Main.Object+"; to manage an entry there for the other "+
-			"nodes, pass --flavour eks (or corefile for a self-managed CoreDNS)")
+		edit.Notes = append(edit.Notes, "EKS Auto Mode nodes do not read "+in.Main.Object+". If the cluster also has other nodes, add "+
+			"their stub entry with --flavour eks (or --flavour corefile for a self-managed CoreDNS)")
 	}
 	if in.Remove {
 		edit.Existed = true
@@ -35,8 +35,8 @@ func (in Input) planResolverRule() Edit {
 		targets = append(targets, fmt.Sprintf("%s=%s,Port=%d", field, to.Addr(), to.Port()))
 	}
 	edit.Exists = true
-	edit.Notes = append(edit.Notes, "Route 53 Resolver sends queries from an outbound endpoint in the VPC and cannot reach a ClusterIP; "+
-		"for an in-cluster DNS server, pass the address of an internal load balancer with --to")
+	edit.Notes = append(edit.Notes, "Route 53 Resolver sends queries from an outbound endpoint in the VPC and cannot reach a ClusterIP. "+
+		"For an in-cluster DNS server, pass the address of an internal load balancer with --to")
 	edit.After = fmt.Sprintf("aws route53resolver create-resolver-rule --name %[1]s --creator-request-id %[1]s-$(date +%%s) \\\n"+
 		"    --rule-type FORWARD --domain-name %[2]s --resolver-endpoint-id OUTBOUND_ENDPOINT_ID \\\n"+
 		"    --target-ips %[3]s\n"+

@@ -83,8 +83,8 @@ func (s Surroundings) notes(f Flavour, e Entry) []string {
 		out = append(out, "pods on EKS Auto Mode nodes do not use this entry; omit --flavour to print a Route 53 Resolver rule instead")
 	}
 	if s.LocalDNS {
-		out = append(out, "AKS LocalDNS forwards to CoreDNS, but by default serves a stale address once more after a pod is "+
-			"rescheduled: add this to kubeDNSOverrides in the LocalDNS configuration: "+localDNSBlock(e))
+		out = append(out, "by default, AKS LocalDNS returns a pod's old IP address once more after the pod is rescheduled. To prevent "+
+			"this, add the following to kubeDNSOverrides in the LocalDNS configuration: "+localDNSBlock(e))
 	}
 	return out
 }

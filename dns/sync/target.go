@@ -71,7 +71,7 @@ func Read(ctx context.Context, t Target, w dns.Wanted) Reading {
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				r.blocked[zone] = fmt.Errorf("read zone %s from DNS server %s: %w", zone, t.Server, err)
+				r.blocked[zone] = fmt.Errorf("cannot read zone %s from DNS server %s: %w", zone, t.Server, err)
 				return
 			}
 			r.held[zone] = actual
@@ -202,7 +202,7 @@ func applyZone(ctx context.Context, t Target, zone string, sets []dns.ChangeSet)
 	for i := range out {
 		switch {
 		case err != nil:
-			out[i].Err, out[i].ofZone = fmt.Errorf("update zone %s on DNS server %s: %w", zone, t.Server, err), true
+			out[i].Err, out[i].ofZone = fmt.Errorf("cannot update zone %s on DNS server %s: %w", zone, t.Server, err), true
 		default:
 			out[i].Err = results[i].Err
 		}

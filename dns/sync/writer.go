@@ -73,7 +73,7 @@ type Writer struct {
 // New checks the configuration; nothing is asked yet.
 func New(c Config) (*Writer, error) {
 	if c.Source == nil || len(c.Targets) == 0 || c.Now == nil || c.Random == nil {
-		return nil, errors.New("a DNS writer requires a source, a target, a clock and a random number generator")
+		return nil, errors.New("a DNS writer requires a source of DNS records, a target server, a clock and a random number generator")
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -141,7 +141,7 @@ func (w *writer) yaml(name, head string, value any) {
 	enc := yaml.NewEncoder(&out)
 	enc.SetIndent(2)
 	if err := enc.Encode(value); err != nil && w.err == nil {
-		w.err = fmt.Errorf("write %s: %w", name, err)
+		w.err = fmt.Errorf("cannot write %s: %w", name, err)
 	}
 	w.files[name] = out.Bytes()
 }

@@ -38,12 +38,12 @@ func (w *way) adaptBudgets(c *collected) {
 		switch {
 		case !blocks:
 		case intentional:
-			w.note("PodDisruptionBudget %s (%s) blocks every node drain in %s, and will do so in the new clusters: if that is not "+
-				"intended, set maxUnavailable: 1 instead", nameOf(budget), setting, w.clusters[0].Name)
+			w.note("PodDisruptionBudget %s (%s) blocks every node drain in %s, and will also block drains in the new clusters. To allow "+
+				"drains, set maxUnavailable: 1 instead", nameOf(budget), setting, w.clusters[0].Name)
 		default:
 			c.addPatch("With this number of replicas, "+setting+" would block every node drain.", budget, oneUnavailableOps()...)
-			w.note("%s: with replicas: %d, PodDisruptionBudget %s (%s) would block every node drain, so %s sets maxUnavailable: 1 there",
-				c.Name, c.sizes[w.set], nameOf(budget), setting, SpreadFile)
+			w.note("%s: with replicas: %d, PodDisruptionBudget %s (%s) would block every node drain, so %s sets maxUnavailable: 1 in "+
+				"this cluster", c.Name, c.sizes[w.set], nameOf(budget), setting, SpreadFile)
 		}
 	}
 }

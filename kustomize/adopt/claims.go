@@ -46,8 +46,8 @@ func (w *way) adaptClaims(c *collected, set map[string]any) {
 		if ref.Name != "" && w.lacksClass(c, ref) {
 			c.addPatch("The cluster has no VolumeAttributesClass "+ref.Name+".", set, claim.nameTest,
 				jsonOp("remove", claim.path+"/spec/volumeAttributesClassName", nil))
-			w.note("%s has no VolumeAttributesClass %s, so %s removes volumeAttributesClassName from volume %s there: check that the "+
-				"StorageClass alone provides enough IOPS and throughput", c.Name, regions.InLine(ref.Name), SpreadFile, claim.name)
+			w.note("%s has no VolumeAttributesClass %s, so %s removes volumeAttributesClassName from volume %s in that cluster. Check "+
+				"that the StorageClass alone provides enough IOPS and throughput", c.Name, regions.InLine(ref.Name), SpreadFile, claim.name)
 		}
 	}
 }
@@ -61,8 +61,8 @@ func (w *way) removeBindings(c *collected, set map[string]any, claim claimTempla
 			return
 		}
 		ops = append(ops, removeOps(claim.path+path, object, []string{key})...)
-		w.note("volume %s has %s, which only applies to the source cluster: %s removes it in the new clusters, whose PVCs are "+
-			"provisioned empty", claim.name, description, SpreadFile)
+		w.note("volume %s has %s, which only applies to the original cluster. %s removes this setting in the new clusters, where PVCs "+
+			"start empty", claim.name, description, SpreadFile)
 	}
 	for _, key := range []string{"dataSource", "dataSourceRef"} {
 		remove("/spec", claim.spec, key, key+" "+regions.InLine(text(claim.spec, key, "kind")+"/"+text(claim.spec, key, "name")))
@@ -77,7 +77,7 @@ func (w *way) removeBindings(c *collected, set map[string]any, claim claimTempla
 		remove("/metadata/annotations", claim.annotations, key, "annotation "+key)
 	}
 	if len(ops) > 0 {
-		c.addPatch("These settings of volume "+claim.name+" only apply to the source cluster.", set,
+		c.addPatch("These settings of volume "+claim.name+" only apply to the original cluster.", set,
 			slices.Insert(ops, 0, claim.nameTest)...)
 	}
 }
@@ -124,8 +124,8 @@ func (w *way) availableStorageClass(c *collected, claim claimTemplate, wanted st
 		}
 	case slices.ContainsFunc(classes, func(s regions.StorageClass) bool { return s.Name == wanted }):
 	case usual < 0:
-		w.note("%s has neither the StorageClass of volume %s nor a default StorageClass: create one first, or select another with a "+
-			"patch in %s", c.Name, claim.name, SpreadFile)
+		w.note("%s has neither the StorageClass of volume %s nor a default StorageClass. Create the StorageClass first, or select "+
+			"another class with a patch in %s", c.Name, claim.name, SpreadFile)
 	case wanted != "":
 		w.note("%s has no StorageClass %s, so %s uses its default StorageClass, %s: check that it is suitable for the database", c.Name,
 			wanted, SpreadFile, classes[usual].Name)

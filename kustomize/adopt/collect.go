@@ -137,19 +137,19 @@ func (f *collected) note(needed references) {
 	}
 	for _, set := range f.sets {
 		if by := regions.MarkedBy(fields(set, "metadata", "labels"), fields(set, "metadata", "annotations")); by != "" {
-			add("StatefulSet %s is managed by %s, which may revert quorate's changes, even during a rolling update: before the first "+
+			add("StatefulSet %s is managed by %s, which may revert quorate's changes, even during a rolling update. Before the first "+
 				"change, remove the StatefulSet from %s without deleting it from the cluster", nameOf(set), by, by)
 		}
 		if release := text(set, "metadata", "annotations", "meta.helm.sh/release-name"); release != "" {
 			add("StatefulSet %s belongs to Helm release %s: do not upgrade or uninstall this release after adoption", nameOf(set), release)
 		}
 		if names := passwords(set); len(names) > 0 {
-			add("StatefulSet %s appears to contain plaintext passwords (%s), which are copied into the base: restrict access to the "+
-				"base, or move them into a Secret first", nameOf(set), strings.Join(names, ", "))
+			add("StatefulSet %s appears to contain plaintext passwords (%s), which are copied into the base directory. Restrict access "+
+				"to that directory, or move the passwords into a Secret first", nameOf(set), strings.Join(names, ", "))
 		}
 		want, ready := number(set, 1, "spec", "replicas"), number(set, 0, "status", "readyReplicas")
 		if ready < want {
-			add("only %d of %d replicas of StatefulSet %s are ready: the others count as unavailable and are repaired before any "+
+			add("only %d of %d replicas of StatefulSet %s are ready. Unready replicas count as unavailable and are repaired before any "+
 				"update", ready, want, nameOf(set))
 		}
 		for _, h := range ofKind(f.Objects, "HorizontalPodAutoscaler") {

@@ -43,7 +43,7 @@ func recognise(clusters []collected, sets []string, o Options) database {
 		}
 	}
 	db.readImage(containers, images)
-	const unchecked = "; falling back to profile generic, which checks neither database health nor the database ID"
+	const unchecked = ". Falling back to profile \"generic\", which does not check database health or the database ID"
 	how := starts[0]
 	if db.model == "" && same(models(starts)) {
 		db.model = how.model

@@ -48,6 +48,6 @@ func (db *database) settleDomain(clusters []collected) {
 	}
 	if slices.ContainsFunc(clusters, func(c collected) bool { return c.domainGuessed }) {
 		db.notes = append(db.notes, "could not read the cluster DNS configuration, so the cluster domain is assumed to be "+
-			regions.ClusterDomain+"; if a cluster uses another domain, correct spec.advertised in topology.yaml")
+			regions.ClusterDomain+". If a cluster uses another domain, correct spec.advertised in topology.yaml")
 	}
 }

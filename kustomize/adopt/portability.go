@@ -82,8 +82,8 @@ func (f *collected) addPatch(why string, object map[string]any, ops ...string) {
 func (w *way) lacksClass(c *collected, ref ClassRef) bool {
 	exists, known := c.HasClass[ref]
 	if !known {
-		w.note("%s: could not check that %s %s exists, and the replicas cannot start without it: create it if necessary, or remove the "+
-			"reference with a patch in %s", c.Name, ref.Kind, regions.InLine(ref.Name), SpreadFile)
+		w.note("%s: could not check that %s %s exists. The replicas need this %s to start. Create it if it is missing, or remove the "+
+			"reference with a patch in %s", c.Name, ref.Kind, regions.InLine(ref.Name), ref.Kind, SpreadFile)
 	}
 	return known && !exists
 }
@@ -100,18 +100,18 @@ func (w *way) adaptScheduling(c *collected, set map[string]any) {
 		}
 		c.addPatch(fmt.Sprintf("The cluster has no %s %s.", ref.Kind, ref.Name), set,
 			removeOps(podSpecPath, spec, append([]string{field}, derived[field]...))...)
-		w.note("%s has no %s %s, so %s removes %s there and the pods get the cluster's default. To keep the setting, create the %s and "+
-			"delete that patch", c.Name, ref.Kind, regions.InLine(ref.Name), SpreadFile, field, ref.Kind)
+		w.note("%s has no %s %s, so %s removes %s in that cluster and the pods get the cluster's default. To keep the setting, create "+
+			"the %s and delete the patch that removes %s", c.Name, ref.Kind, regions.InLine(ref.Name), SpreadFile, field, ref.Kind, field)
 	}
 	if name := text(spec, "schedulerName"); name != "" {
 		c.addPatch("Pods stay pending unless scheduler "+name+" runs in this cluster.", set,
 			jsonOp("remove", podSpecPath+"/schedulerName", nil))
-		w.note("%s removes schedulerName %s in the new clusters, because quorate cannot check that this scheduler runs there. If it "+
-			"does, delete those patches", SpreadFile, regions.InLine(name))
+		w.note("%s removes schedulerName %s in the new clusters, because quorate cannot check that they run this scheduler. To keep the "+
+			"scheduler, delete the patches that remove schedulerName", SpreadFile, regions.InLine(name))
 	}
 	if name := text(spec, "nodeName"); name != "" {
-		c.addPatch("Node "+name+" belongs to the source cluster.", set, jsonOp("remove", podSpecPath+"/nodeName", nil))
-		w.note("%s removes nodeName %s in the new clusters: that node belongs to the source cluster", SpreadFile, regions.InLine(name))
+		c.addPatch("Node "+name+" belongs to the original cluster.", set, jsonOp("remove", podSpecPath+"/nodeName", nil))
+		w.note("%s removes nodeName %s in the new clusters: that node belongs to the original cluster", SpreadFile, regions.InLine(name))
 	}
 }
 
@@ -165,7 +165,7 @@ func (w *way) noteDependencies(set map[string]any) {
 		}
 	}
 	if slices.Sort(found); len(found) > 0 {
-		w.note("these settings depend on the source cluster's environment and are copied unchanged: %s. Check that each works in the "+
+		w.note("these settings depend on the original cluster's environment and are copied unchanged: %s. Check that each works in the "+
 			"new clusters, or override it with a patch in %s", strings.Join(slices.Compact(found), ", "), SpreadFile)
 	}
 }

@@ -37,8 +37,8 @@ func setProblems(c Cluster, set map[string]any) []error {
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	replicas := number(set, 1, "spec", "replicas")
 	if text(set, "spec", "updateStrategy", "type") == "OnDelete" {
-		add("has updateStrategy OnDelete, but quorate needs RollingUpdate to update one replica at a time; switch to it with a "+
-			"partition that prevents pod restarts: kubectl --context %s -n %s patch statefulset %s --type merge -p "+
+		add("has updateStrategy OnDelete, but quorate needs RollingUpdate to update one replica at a time. To switch without restarting "+
+			"pods, run: kubectl --context %s -n %s patch statefulset %s --type merge -p "+
 			"'{\"spec\":{\"updateStrategy\":{\"type\":\"RollingUpdate\",\"rollingUpdate\":{\"partition\":%d}}}}'", c.Context,
 			c.Namespace, nameOf(set), replicas)
 	}
@@ -47,9 +47,9 @@ func setProblems(c Cluster, set map[string]any) []error {
 	case number(set, 0, "status", "observedGeneration") < number(set, 0, "metadata", "generation"):
 		add("was just modified, and its controller has not observed the change yet: re-run the command")
 	case replicas > 0 && current != update:
-		add("has a rolling update in progress (revision %s → %s), which may be stalled; finish or roll back the update, and wait until "+
-			"all pods run the same revision before adopting: kubectl --context %s -n %s rollout status statefulset %s", current, update,
-			c.Context, c.Namespace, nameOf(set))
+		add("has a rolling update in progress (revision %s → %s), which may be stalled. Finish or roll back the update before adopting. "+
+			"To check its progress, run: kubectl --context %s -n %s rollout status statefulset %s", current, update, c.Context,
+			c.Namespace, nameOf(set))
 	}
 	if start := number(set, 0, "spec", "ordinals", "start"); start != 0 {
 		add("cannot be adopted: its ordinals start at %d (spec.ordinals.start), but quorate requires them to start at 0", start)

@@ -54,8 +54,9 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 		}
 	}
 	if db.profile == "generic" {
-		return Result{}, &Unfit{multierror.Append(w.problems, errors.New(regions.OneLine(db.unknown)+"; profile generic cannot verify "+
-			"that a new replica has joined, so omit --into, or first adopt the database with a database-specific profile"))}
+		return Result{}, &Unfit{multierror.Append(w.problems, errors.New(regions.OneLine(db.unknown)+". Adding clusters requires a "+
+			"database-specific profile, because profile \"generic\" cannot verify that a new replica has joined. Omit --into, or first "+
+			"adopt the database with such a profile"))}
 	}
 	for _, c := range o.Into {
 		c.Domain = cmp.Or(c.Domain, regions.ClusterDomain)
@@ -142,8 +143,9 @@ func (w *way) change() startup.Change {
 		if i == 0 {
 			first = change
 		} else if !reflect.DeepEqual(first, change) {
-			w.refuse(c.Name, "the database command differs from the command in %s in more than host names, join addresses and locality, "+
-				"but all clusters share one kustomize component: move the differences into environment variables", w.clusters[0].Name)
+			w.refuse(c.Name, "the database command differs from the command in %s. Only host names, join addresses and locality may "+
+				"differ, because all clusters share one kustomize component. Move the other differences into environment variables",
+				w.clusters[0].Name)
 		}
 	}
 	return first
@@ -160,8 +162,9 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 	flag := s.Known.Running.Spread.Place
 	if file := s.Known.Running.Spread.PlaceFile; file != "" {
 		if _, has := s.Setting(file); has {
-			w.note("%s: quorate replaces %s with %s=region=%s, and cannot read the locality file. Before applying, check that the "+
-				"regions match, and remove placement constraints on its other locality tiers", c.Name, file, flag, c.Region)
+			w.note("%s: quorate replaces %s with %s=region=%s, and cannot read the locality file. Before applying, check that the file "+
+				"specifies the same region. If the file has other locality tiers, remove the placement constraints that use them",
+				c.Name, file, flag, c.Region)
 		}
 	}
 	place, has := s.Setting(flag)
@@ -172,11 +175,11 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 		switch key, value, _ := strings.Cut(tier, "="); {
 		case key == "region" && value == c.Region:
 		case key == "region" && !strings.ContainsAny(value, "$`"):
-			w.refuse(c.Name, "the replicas have locality %s, which the database's placement rules may reference: use the same region "+
-				"name, with --cluster %s=%s@%s", tier, c.Name, c.Context, value)
+			w.refuse(c.Name, "the replicas have locality %s, which the database's placement rules may reference. Keep this region name "+
+				"by passing --cluster %s=%s@%s", tier, c.Name, c.Context, value)
 		default:
-			w.note("%s: %s changes to region=%s and loses the tier %s: first remove that tier from the database's placement rules; to "+
-				"keep an availability zone tier, set locality: {zone: podLabel} in %s", c.Name, flag, c.Region, tier, SpreadFile)
+			w.note("%s: %s changes to region=%s and loses the tier %s. Before applying, remove that tier from the database's placement "+
+				"rules. To keep an availability zone tier, set locality: {zone: podLabel} in %s", c.Name, flag, c.Region, tier, SpreadFile)
 		}
 	}
 }
@@ -214,17 +217,18 @@ func (w *way) component(change startup.Change) (map[string][]byte, error) {
 func (w *way) explain(change startup.Change) string {
 	text := "# With spec.spread, each overlay sets environment variables for the replica's cross-cluster DNS name and its join addresses.\n"
 	if change.Command != nil || change.Args != nil {
-		text += "# command, args: copied from the base, without the single-cluster name and join flags. From now on, edit flags here.\n"
+		text += "# command, args: copied from the base, without the single-cluster host name and join flags. Edit the database's flags " +
+			"in this file.\n"
 	}
 	if len(w.db.facts().Running.Spread.With) > 0 {
 		text += "# $(QUORATE_…): references to those environment variables, expanded by Kubernetes.\n"
 	}
 	if len(change.Removed) > 0 {
-		text += "# $patch: delete: removes the base's single-cluster name and join variables.\n"
+		text += "# $patch: delete: removes the base's environment variables for the single-cluster host name and join addresses.\n"
 	}
 	if len(change.Added) > 0 {
-		text += "# Variables with a value: tuning for cross-region latency. An empty value overrides a variable imported from a " +
-			"ConfigMap.\n"
+		text += "# The env entries below tune the database for cross-region latency. Entries set to \"\" clear a variable inherited " +
+			"from a ConfigMap.\n"
 	}
 	return text
 }

@@ -28,13 +28,13 @@ func (w *way) checkOld() {
 				"and run `quorate apply`", w.set)
 		}
 		if ordered(set) && c.sizes[w.set] > 1 {
-			w.note("%s: podManagementPolicy OrderedReady is immutable, so after an outage each replica in this cluster starts only when "+
-				"the previous replica is ready; the new clusters use Parallel", c.Name)
+			w.note("%s keeps podManagementPolicy: OrderedReady, because the field is immutable. After an outage, each replica in this "+
+				"cluster starts only when the previous replica is ready. The new clusters use Parallel", c.Name)
 		}
 	}
 	if !sameEverywhere(w.clusters[:w.old]) {
-		w.note("the new clusters use the base without the per-cluster patches in base/clusters, so settings that differ between "+
-			"clusters take the values of %s: override them with patches in %s", w.clusters[0].Name, SpreadFile)
+		w.note("the patches in base/clusters do not apply to the new clusters. For settings that differ between clusters, the new "+
+			"clusters use the values of %s. To change those values, add patches in %s", w.clusters[0].Name, SpreadFile)
 	}
 	if w.db.certificates != "" {
 		w.note("before the replicas restart, their certificates must also be valid for their cross-cluster DNS names; verify with: "+
@@ -66,13 +66,13 @@ func (w *way) checkNeeded(c collected, needed references) {
 			live := named(c.Objects, of.kind, name)
 			switch lacks := func(other collected) bool { return named(other.objects, of.kind, name) == nil }; {
 			case len(owners(live)) > 0:
-				w.refuse(c.Name, "%s %s is still owned by %s, so it would be missing in the new clusters; once the owner no longer "+
-					"manages it, run: kubectl --context %s -n %s patch %s %s --type merge -p "+
-					"'{\"metadata\":{\"ownerReferences\":null}}'", of.kind, name, strings.Join(owners(live), ", "), c.Context,
+				w.refuse(c.Name, "%s %s is still owned by %s, so it would be missing in the new clusters. Stop the owner from managing "+
+					"this %s, then remove the owner reference: kubectl --context %s -n %s patch %s %s --type merge -p "+
+					"'{\"metadata\":{\"ownerReferences\":null}}'", of.kind, name, strings.Join(owners(live), ", "), of.kind, c.Context,
 					c.Namespace, strings.ToLower(of.kind), name)
 			case of.kind == "Service" && !c.selects(fields(live, "spec", "selector")):
-				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods, but the DNS records are built from "+
-					"its endpoints: create a headless Service with that name and the StatefulSet's selector", name)
+				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods. quorate builds DNS records from this "+
+					"Service's endpoints. Create a headless Service with that name and the StatefulSet's selector", name)
 			case slices.ContainsFunc(w.clusters[:w.old], lacks) && name != "kube-root-ca.crt":
 				w.note("%s %s is not in the base that all clusters share: add it to the new clusters with a per-cluster component in "+
 					"%s", of.kind, name, SpreadFile)
@@ -93,8 +93,8 @@ func (w *way) checkVolumes(c collected, set map[string]any) {
 		}
 	}
 	if !lasting && len(claims) == 0 {
-		w.refuse(c.Name, "StatefulSet %s has no persistent volume, so each replica would lose its data on restart; volumeClaimTemplates "+
-			"cannot be added to an existing StatefulSet: restore a backup into a database that uses PVCs", w.set)
+		w.refuse(c.Name, "StatefulSet %s has no persistent volume, so each replica would lose its data on restart. Kubernetes cannot "+
+			"add volumeClaimTemplates to an existing StatefulSet, so restore a backup into a new database that uses PVCs", w.set)
 		return
 	}
 	if w.skipDataVolumeChecks {
@@ -137,8 +137,8 @@ func (w *way) checkNew() {
 	for i := w.old; i < len(w.clusters); i++ {
 		c := &w.clusters[i]
 		if named(c.Objects, "StatefulSet", w.set) != nil {
-			w.refuse(c.Name, "StatefulSet %s already exists in namespace %s: if it belongs to this database, pass the cluster with "+
-				"--cluster; otherwise choose another namespace with --namespace %s=…", w.set, c.Namespace, c.Name)
+			w.refuse(c.Name, "StatefulSet %s already exists in namespace %s. If it belongs to this database, pass the cluster with "+
+				"--cluster instead of --into. Otherwise, choose another namespace with --namespace %s=…", w.set, c.Namespace, c.Name)
 		}
 		if secrets := referencesOf(first.sets).secrets; len(secrets) > 0 {
 			w.note("%s: the pods need Secrets (%s) in namespace %s, and quorate does not copy Secrets: create them first", c.Name,
@@ -168,8 +168,8 @@ func (w *way) checkRegions() {
 		switch other, known := first[is]; {
 		case is == "":
 		case known && other.Region != c.Region:
-			w.refuse(c.Name, "its nodes are in the same region (%s) as the nodes of %s, so a regional outage affects both: assign both "+
-				"clusters to the same region", is, other.Name)
+			w.refuse(c.Name, "this cluster's nodes are in the same region (%s) as the nodes of %s, so a regional outage affects both "+
+				"clusters. Assign both clusters to the same region", is, other.Name)
 		case !known && is != c.Region:
 			w.note("%s: its nodes are labelled with region %s, but you specified region %s", c.Name, regions.InLine(is), c.Region)
 			fallthrough

@@ -102,7 +102,7 @@ func topologyText(clusters []collected, sets []string, db database, o Options, n
 func writeNames(line func(string, ...any), db database) {
 	switch {
 	case db.spreads:
-		line("  # quorate passes each replica its cross-cluster DNS name, the seed DNS names and its region as environment variables.")
+		line("  # quorate passes each replica its cross-cluster DNS name, its join addresses and its region as environment variables.")
 		line("  spread: %s", regions.SpreadEnabled)
 		line("  components: [./%s] # patches the database command to use those variables", componentDir)
 		if db.facts().Members.ListedIn != "" {
@@ -136,14 +136,15 @@ func writeZone(line func(string, ...any), db database, o Options) {
 		line("  # Replicas address each other as <pod>.<cluster>.<zone>, so every cluster must resolve this DNS zone: see `quorate dns " +
 			"stub`.")
 	} else {
-		line("  # Replicas keep their current host names. Each also gets the name <pod>.<cluster>.<zone> in this DNS zone. Clients can " +
-			"use it,")
-		line("  # and quorate checks it after restarting a replica, before continuing with the next.")
+		line("  # Replicas keep their current host names. Each also gets the name <pod>.<cluster>.<zone> in this DNS zone, which " +
+			"clients can use.")
+		line("  # After restarting a replica, quorate checks that this name resolves before it restarts the next replica.")
 	}
 	line("  dns:\n    zone: %s", scalar(o.Zone))
 	if len(o.Authorities) == 0 {
-		line("    # No DNS server serves this zone yet. Outside a sandbox, quorate needs one to apply a plan: run `quorate dns serve`")
-		line("    # where the pods can reach it and list it here, for example authorities: [\"10.0.0.53:53\"], or see " +
+		line("    # No DNS server serves this zone yet, and `quorate apply` needs one (except in a sandbox). Run `quorate dns serve` " +
+			"where pods")
+		line("    # can reach it and add its address here, for example authorities: [\"10.0.0.53:53\"]. Alternatively, set " +
 			"publish.serve.inCluster.")
 		return
 	}

@@ -28,7 +28,7 @@ func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Ou
 		answer.Problem = noQuorum.Failure
 	case hooks.NoQuorum.Done(noQuorum.text()):
 	case noQuorum.ExitCode == 0:
-		answer.Problem = "the read check failed or timed out, but the replica does not report quorum loss"
+		answer.Problem = "a test read from the database failed or timed out, but the replica does not report quorum loss"
 	default:
 		answer.Problem = ended(kustomize.Table{Name: "quorum"}, noQuorum)
 	}

@@ -40,7 +40,7 @@ func All(files map[string][]byte, dirs []string) []Built {
 	memory, err := inMemory(files)
 	if err != nil {
 		for i := range w.out {
-			w.out[i].Err = fmt.Errorf("build %s: %w", dirs[i], err)
+			w.out[i].Err = fmt.Errorf("cannot build %s: %w", dirs[i], err)
 		}
 		return w.out
 	}
@@ -64,7 +64,7 @@ func inMemory(files map[string][]byte) (filesys.FileSystem, error) {
 	memory := anyNames{filesys.MakeFsInMemory()}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := memory.WriteFile(path.Join("/", name), files[name]); err != nil {
-			return nil, fmt.Errorf("load %s into memory: %w", name, err)
+			return nil, fmt.Errorf("cannot load %s into memory: %w", name, err)
 		}
 	}
 	return memory, nil
@@ -80,7 +80,7 @@ func (w *builder) kustomize(dir string) ([]byte, error) {
 	}
 	out, err := run(w.memory, path.Join("/", dir))
 	if err != nil {
-		return nil, fmt.Errorf("build %s: %w", dir, w.shown(err))
+		return nil, fmt.Errorf("cannot build %s: %w", dir, w.shown(err))
 	}
 	return out, nil
 }

@@ -31,7 +31,7 @@ var oneAtATime sync.Mutex //nolint:gochecknoglobals // see above
 func Build(files map[string][]byte, dir string) ([]byte, error) {
 	memory, err := inMemory(files)
 	if err != nil {
-		return nil, fmt.Errorf("build %s: %w", dir, err)
+		return nil, fmt.Errorf("cannot build %s: %w", dir, err)
 	}
 	w := builder{files: files, memory: memory, ownSchema: bringsSchema(files)}
 	return w.kustomize(dir)
@@ -75,11 +75,11 @@ func Objects(stream []byte) ([]map[string]any, error) {
 			return objects, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read document %d: %w", n, err)
+			return nil, fmt.Errorf("cannot read document %d: %w", n, err)
 		}
 		object, err := decode(doc)
 		if err != nil {
-			return nil, fmt.Errorf("read document %d: %w", n, err)
+			return nil, fmt.Errorf("cannot read document %d: %w", n, err)
 		}
 		if len(object) > 0 {
 			objects = append(objects, object)
@@ -91,7 +91,7 @@ func Objects(stream []byte) ([]map[string]any, error) {
 func decode(doc []byte) (map[string]any, error) {
 	data, err := yaml.YAMLToJSONStrict(doc)
 	if err != nil {
-		return nil, fmt.Errorf("decode YAML: %w", err)
+		return nil, fmt.Errorf("invalid YAML: %w", err)
 	}
 	var object map[string]any
 	if err := json.Unmarshal(data, &object); err != nil {

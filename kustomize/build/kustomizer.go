@@ -62,7 +62,7 @@ func checkLinked(info *debug.BuildInfo) error {
 			module = module.Replace
 		}
 		if !strings.HasPrefix(module.Version, knownKustomize) {
-			return fmt.Errorf("this binary was built with %s %s, for which offline builds are not supported: require %sx in go.mod",
+			return fmt.Errorf("this binary was built with %s %s, which quorate cannot run offline. Rebuild with version %sx in go.mod",
 				module.Path, module.Version, knownKustomize)
 		}
 	}
@@ -128,12 +128,12 @@ func removeNotes(objects resmap.ResMap, wanted []string) error {
 	objects.RemoveBuildAnnotations()
 	if !wants(types.OriginAnnotations) {
 		if err := objects.RemoveOriginAnnotations(); err != nil {
-			return fmt.Errorf("remove kustomize's origin annotations: %w", err)
+			return fmt.Errorf("cannot remove kustomize's origin annotations: %w", err)
 		}
 	}
 	if !wants(types.TransformerAnnotations) {
 		if err := objects.RemoveTransformerAnnotations(); err != nil {
-			return fmt.Errorf("remove kustomize's transformer annotations: %w", err)
+			return fmt.Errorf("cannot remove kustomize's transformer annotations: %w", err)
 		}
 	}
 	return nil

@@ -139,10 +139,10 @@ func written(objects resmap.ResMap) ([]byte, error) {
 			if at := controlled(fields); at != nil {
 				why = strings.Join(at, ".") + " contains a control character, possibly from a wrong file encoding: retype the value"
 			}
-			return nil, plain(fmt.Sprintf("write %s %s as YAML: %s", object.GetKind(), object.GetName(), why))
+			return nil, plain(fmt.Sprintf("cannot write %s %s as YAML: %s", object.GetKind(), object.GetName(), why))
 		}
 	}
-	return nil, plain("write the result as YAML: " + withoutQuotes(err.Error()))
+	return nil, plain("cannot write the result as YAML: " + withoutQuotes(err.Error()))
 }
 
 // controlled returns the path of a text with a character that JSON allows but YAML does not, or nil if there is none.

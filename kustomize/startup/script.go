@@ -30,8 +30,8 @@ func (c *Change) script(s Start, script string, known variables, with []string) 
 		case *syntax.Assign:
 			if n.Name != nil && !n.Naked && n.Name.Value != s.Known.Running.ClientAddress &&
 				slices.Contains(s.Known.Running.Spread.Variables, n.Name.Value) {
-				c.problem("sets %s in its startup script, which would override quorate's value: set it as a flag or under env instead",
-					n.Name.Value)
+				c.problem("sets %s in its startup script, which would override the value that quorate sets. Move the setting to a flag "+
+					"or to the container's env", n.Name.Value)
 			}
 		case *syntax.CallExpr:
 			if words := s.written(script, n, known); starts(s.Known, words) {

@@ -147,15 +147,15 @@ func (c *Change) check(p Pods, s Start, is corev1.Container) {
 	}
 	for _, flag := range how.Needs {
 		if _, set := s.Setting(flag); !set {
-			c.problem("does not set %s, whose default depends on the replica's name, which will change: set it explicitly to its "+
-				"current value", flag)
+			c.problem("does not set %s. Its default depends on the replica's name, which will change when regions are added. Set %s "+
+				"explicitly to its current value", flag, flag)
 		}
 	}
 	rest := textsOf(is)
 	for _, name := range c.Removed {
 		if slices.ContainsFunc(rest, regexp.MustCompile(`\$[({]?`+name+`\b`).MatchString) {
-			c.problem("also uses environment variable %s for another purpose, but its value will change: use a separate variable for "+
-				"that purpose", name)
+			c.problem("also uses environment variable %s for another purpose, but quorate will change its value when regions are added. "+
+				"Use a separate variable for the other purpose", name)
 		}
 	}
 	c.waits(p, is)

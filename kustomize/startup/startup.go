@@ -33,7 +33,7 @@ func Of(template map[string]any, service, namespace, domain string) (Pods, error
 	p.metadata, _ = template["metadata"].(map[string]any)
 	spec, _ := template["spec"].(map[string]any)
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(spec, &p.Spec); err != nil {
-		return Pods{}, fmt.Errorf("read the pod template: %w", err)
+		return Pods{}, fmt.Errorf("cannot read the pod template: %w", err)
 	}
 	return p, nil
 }

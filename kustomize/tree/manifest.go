@@ -74,7 +74,7 @@ func decodeManifest(data []byte) (manifest, error) {
 		m[name] = append(m[name], sum)
 	}
 	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("read lines: %w", err)
+		return nil, fmt.Errorf("cannot read the file: %w", err)
 	}
 	return m, nil
 }
