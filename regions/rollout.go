@@ -13,8 +13,8 @@ type Rollout struct {
 	// GateInterval is the interval between the two database health checks that follow each replica's update. Default: set by the
 	// profile.
 	GateInterval string `yaml:"gateInterval,omitempty" json:"gateInterval,omitempty"`
-	// FinalizeAfter is how long a database upgrade can still be rolled back. The first apply after this period finalises the upgrade.
-	// Default: the upgrade is finalised at the end of the run. Only for profiles whose database supports it.
+	// FinalizeAfter is how long a database upgrade can still be rolled back. The first apply after this period finalizes the upgrade.
+	// Default: the upgrade is finalized at the end of the run. Only for profiles whose database supports it.
 	FinalizeAfter string `yaml:"finalizeAfter,omitempty" json:"finalizeAfter,omitempty"`
 	// Approve lists the regions in which a run waits for `quorate approve` before it takes down or adds the first replica.
 	Approve []string `yaml:"approve,omitempty" json:"approve,omitempty"`

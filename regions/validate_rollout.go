@@ -90,7 +90,7 @@ func (c rolloutCheck) finalizeAfter(after string) {
 	c.duration("spec.rollout.finalizeAfter", after, 0)
 	if c.t.database().Upgrade.Finalization == nil {
 		c.errorf("spec.rollout.finalizeAfter", codeNotForProfile, "remove finalizeAfter",
-			"profile %s does not support deferring the finalisation of an upgrade", shorten(c.t.Spec.Profile))
+			"profile %s does not support deferring the finalization of an upgrade", shorten(c.t.Spec.Profile))
 	}
 }
 

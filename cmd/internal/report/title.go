@@ -11,7 +11,7 @@ import (
 func operation(r Report) string {
 	name, known := map[string]string{
 		"adopt": "Adoption", "certs renew": "Certificate renewal", "certs rotate": "Certificate rotation", "destroy": "Uninstallation",
-		"drill run": "Drill", "evacuate": "Region evacuation", "finalize": "Upgrade finalisation", "release": "Partition release",
+		"drill run": "Drill", "evacuate": "Region evacuation", "finalize": "Upgrade finalization", "release": "Partition release",
 		"replace": "Replica replacement", "restart": "Restart", "restore": "Region restore", "rollback": "Rollback",
 		"volumes delete": "Deletion of retained volumes",
 	}[strings.TrimPrefix(r.Command, "quorate ")]

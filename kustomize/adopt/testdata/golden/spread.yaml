@@ -7,7 +7,7 @@ spec:
   base: ./base
   image: example.com/etcd:v3.6.16
   container: etcd # the container that runs this image
-  # quorate passes each replica its cross-cluster DNS name, the seed DNS names and its region as environment variables.
+  # quorate passes each replica its cross-cluster DNS name, its join addresses and its region as environment variables.
   spread: enabled
   components: [./spread] # patches the database command to use those variables
   membership: dynamic # quorate adds and removes members, one at a time
@@ -20,8 +20,8 @@ spec:
   # Replicas address each other as <pod>.<cluster>.<zone>, so every cluster must resolve this DNS zone: see `quorate dns stub`.
   dns:
     zone: bank.example.com
-    # No DNS server serves this zone yet. Outside a sandbox, quorate needs one to apply a plan: run `quorate dns serve`
-    # where the pods can reach it and list it here, for example authorities: ["10.0.0.53:53"], or see publish.serve.inCluster.
+    # No DNS server serves this zone yet, and `quorate apply` needs one (except in a sandbox). Run `quorate dns serve` where pods
+    # can reach it and add its address here, for example authorities: ["10.0.0.53:53"]. Alternatively, set publish.serve.inCluster.
   regions:
     - name: us-west1
       clusters:

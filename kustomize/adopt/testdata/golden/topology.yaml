@@ -13,8 +13,8 @@ spec:
   survive: {model: quorum-group, failure: node, voters: 4}
   # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
   scaleInProtection: enabled
-  # Replicas keep their current host names. Each also gets the name <pod>.<cluster>.<zone> in this DNS zone. Clients can use it,
-  # and quorate checks it after restarting a replica, before continuing with the next.
+  # Replicas keep their current host names. Each also gets the name <pod>.<cluster>.<zone> in this DNS zone, which clients can use.
+  # After restarting a replica, quorate checks that this name resolves before it restarts the next replica.
   dns:
     zone: db.example.com
     authorities: ["10.0.0.53:53"]

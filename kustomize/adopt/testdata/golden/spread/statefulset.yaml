@@ -1,6 +1,6 @@
 # With spec.spread, each overlay sets environment variables for the replica's cross-cluster DNS name and its join addresses.
-# command, args: copied from the base, without the single-cluster name and join flags. From now on, edit flags here.
-# Variables with a value: tuning for cross-region latency. An empty value overrides a variable imported from a ConfigMap.
+# command, args: copied from the base, without the single-cluster host name and join flags. Edit the database's flags in this file.
+# The env entries below tune the database for cross-region latency. Entries set to "" clear a variable inherited from a ConfigMap.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
