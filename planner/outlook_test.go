@@ -46,8 +46,10 @@ func TestHowToUndoAPlan(t *testing.T) {
 	w.image = "B"
 	in = w.input()
 	in.Now = time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
-	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply",
-		First: "restore the previous values in the topology"})
+	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{
+		Command: "quorate apply",
+		First:   "restore the previous values in the topology",
+	})
 	in.GoesBack = true
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply --reapply"})
 	in.GoesBack = false

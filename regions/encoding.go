@@ -36,8 +36,10 @@ const utf16Width, utf32Width = 2, 4
 // DetectEncoding recognizes an encoding by its byte order mark, or by the zero bytes of the first character (YAML 1.2.2, section 5.2).
 func DetectEncoding(data []byte) Encoding {
 	for _, e := range []Encoding{
-		{utf32Width, binary.LittleEndian}, {utf32Width, binary.BigEndian},
-		{utf16Width, binary.LittleEndian}, {utf16Width, binary.BigEndian},
+		{utf32Width, binary.LittleEndian},
+		{utf32Width, binary.BigEndian},
+		{utf16Width, binary.LittleEndian},
+		{utf16Width, binary.BigEndian},
 	} {
 		if len(data) < e.width {
 			continue

@@ -100,8 +100,10 @@ func (c *corefile) claims(b block, port string) []claim {
 			out = append(out, claim{zone: dns.Canonical(d.args[0]), line: d.line, by: "the forward plugin"})
 		case holds && len(d.args) > first:
 			for _, arg := range d.args[first:] {
-				out = append(out, claim{zone: dns.Canonical(zoneIn(d.name, arg)), line: d.line, by: "the " + d.name + " plugin",
-					holds: true})
+				out = append(out, claim{
+					zone: dns.Canonical(zoneIn(d.name, arg)), line: d.line, by: "the " + d.name + " plugin",
+					holds: true,
+				})
 			}
 		}
 	}

@@ -214,8 +214,10 @@ func (in Input) stubState(edit *Edit, o *object, note stubNote) {
 	var others []claim
 	for j, p := range o.pairs {
 		if j != i {
-			others = append(others, claim{zone: dns.Canonical(p.key), line: 1 + strings.Count(o.text[:p.at], "\n"),
-				by: "an existing stub domain"})
+			others = append(others, claim{
+				zone: dns.Canonical(p.key), line: 1 + strings.Count(o.text[:p.at], "\n"),
+				by: "an existing stub domain",
+			})
 		}
 	}
 	notes, problems := in.Entry.judge(where, others)

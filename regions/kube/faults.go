@@ -89,7 +89,8 @@ func (s faults) startDeadline(ctx context.Context, f Fault) (*batchv1.Job, error
 	}
 	var job *batchv1.Job
 	return job, s.until(ctx, what+" to start (the Job removes the injected failure if quorate cannot)", func(ctx context.Context) (bool,
-		error) {
+		error,
+	) {
 		err := s.read(ctx, "get "+what, func(ctx context.Context) (err error) {
 			job, err = jobs.Get(ctx, f.name(), metav1.GetOptions{})
 			return err

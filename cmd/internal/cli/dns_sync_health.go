@@ -35,10 +35,12 @@ func metrics() []metric {
 		{"quorate_dns_zone_right", "gauge", "Whether the DNS zone is known to be in sync (1) or not (0).", func(z sync.ZoneStatus) float64 {
 			return truth(z.Err == nil && !z.LastRight.IsZero())
 		}},
-		{"quorate_dns_zone_last_read_timestamp_seconds", "gauge", "Unix time at which the DNS zone was last read.",
+		{
+			"quorate_dns_zone_last_read_timestamp_seconds", "gauge", "Unix time at which the DNS zone was last read.",
 			func(z sync.ZoneStatus) float64 {
 				return seconds(z.LastRead)
-			}},
+			},
+		},
 		{
 			"quorate_dns_zone_last_right_timestamp_seconds", "gauge", "Unix time at which the DNS zone was last known to be in sync.",
 			func(z sync.ZoneStatus) float64 {
@@ -60,10 +62,12 @@ func metrics() []metric {
 		{"quorate_dns_zone_failures_total", "counter", "Number of failed zone reads and writes.", func(z sync.ZoneStatus) float64 {
 			return float64(z.Failures)
 		}},
-		{"quorate_dns_zone_obstacles", "gauge", "Number of DNS names that cannot be published because of conflicting records.",
+		{
+			"quorate_dns_zone_obstacles", "gauge", "Number of DNS names that cannot be published because of conflicting records.",
 			func(z sync.ZoneStatus) float64 {
 				return float64(z.Obstacles)
-			}},
+			},
+		},
 		{
 			"quorate_dns_zone_withheld_deletes", "gauge", "Number of DNS names not deleted because the deletion limit was exceeded.",
 			func(z sync.ZoneStatus) float64 {

@@ -37,8 +37,10 @@ func samples(t *testing.T) map[string]Report {
 	assert.NilError(t, err)
 	model := fleet.New(d.Topology, fleet.Assumptions{Start: start, Restart: 30 * time.Second})
 	planned := &Recorder{
-		now: model.Now, report: Report{FormatVersion: FormatVersion, Type: "report", Command: "quorate plan", Version: "v1",
-			Began: start, author: "ana@laptop"},
+		now: model.Now, report: Report{
+			FormatVersion: FormatVersion, Type: "report", Command: "quorate plan", Version: "v1",
+			Began: start, author: "ana@laptop",
+		},
 	}
 	ran := &Recorder{now: model.Now, report: planned.report}
 	ran.report.Command = "quorate apply"

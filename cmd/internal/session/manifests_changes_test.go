@@ -92,7 +92,8 @@ func TestDeployedFaultStaysOperable(t *testing.T) {
 	assertRefusals(t, planner.BuildRestart(clusters.Observe(deployed.Wanted()), planner.Restart{}))
 	assertRefusals(t, plan(withPatches("cockroachdb", append(faults, addArg("--store=/mnt/three"))...)), regions.CodeDataNotOnPVC)
 	for _, change := range [][2]string{
-		{"v25.4.1", "v25.4.2"}, {"replicas: 3", "replicas: 4"},
+		{"v25.4.1", "v25.4.2"},
+		{"replicas: 3", "replicas: 4"},
 		{"regions: [", "regions: [{name: d, clusters: [{name: four, replicas: 3, zones: [d1, d2, d3]}]}, "},
 	} {
 		changed := plan(strings.Replace(topology, change[0], change[1], 1))
@@ -194,10 +195,14 @@ func TestFaultsInScriptsAndConfigMaps(t *testing.T) {
 			regions.CodeDataNotOnPVC,
 		},
 		"directory from envFrom": {etcdScript(etcdStart) + envFrom, configMap("ETCD_DATA_DIR=/var/etcd"), regions.CodeDataNotOnPVC},
-		"conflict from envFrom": {etcdScript(etcdStart+dataDir) + envFrom, configMap("ETCD_DATA_DIR=/data"),
-			regions.CodeFlagAndVariable},
-		"variable unset": {etcdScript("unset ETCD_DATA_DIR; "+etcdStart+dataDir) + envFrom,
-			configMap("ETCD_DATA_DIR=/data"), ""},
+		"conflict from envFrom": {
+			etcdScript(etcdStart+dataDir) + envFrom, configMap("ETCD_DATA_DIR=/data"),
+			regions.CodeFlagAndVariable,
+		},
+		"variable unset": {
+			etcdScript("unset ETCD_DATA_DIR; "+etcdStart+dataDir) + envFrom,
+			configMap("ETCD_DATA_DIR=/data"), "",
+		},
 		"variable not exported":       {etcdScript("ETCD_DATA_DIR=/data; " + etcdStart + " --data-dir $ETCD_DATA_DIR"), "", ""},
 		"variable exported":           {etcdScript("export ETCD_DATA_DIR=/data; " + etcdStart + dataDir), "", regions.CodeFlagAndVariable},
 		"inline variable":             {etcdScript("ETCD_FORCE_NEW_CLUSTER=true " + etcdStart + dataDir), "", regions.CodeDestructiveFlag},

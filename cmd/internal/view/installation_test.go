@@ -19,8 +19,10 @@ func TestInstallationIsNoFailure(t *testing.T) {
 	show := func(slack int, states ...rollout.ReplicaState) string {
 		health := &rollout.Health{Exposure: regions.Exposure{Slack: slack}}
 		for i, state := range states {
-			health.Replicas = append(health.Replicas, rollout.ReplicaHealth{ID: bank("use1", i), Region: "east", State: state,
-				Updated: true})
+			health.Replicas = append(health.Replicas, rollout.ReplicaHealth{
+				ID: bank("use1", i), Region: "east", State: state,
+				Updated: true,
+			})
 		}
 		r.take(rollout.Event{Type: rollout.EventHealth, Health: health})
 		return r.picture(Style{}, pictureTime, 40) + "\n" + r.heartbeat(pictureTime) + "\n"

@@ -15,10 +15,14 @@ func TestPreflightFitsTheTerminal(t *testing.T) {
 	t.Parallel()
 	long := "no TCP connection to euw1 at 10.3.0.5:26257: dial tcp 10.3.0.5:26257: i/o timeout after three attempts"
 	found := []preflight.Finding{
-		{Cluster: "use1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not allow expansion",
-			Hint: "use another class"},
-		{Cluster: "usw1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not allow expansion",
-			Hint: "use another class"},
+		{
+			Cluster: "use1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not allow expansion",
+			Hint: "use another class",
+		},
+		{
+			Cluster: "usw1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not allow expansion",
+			Hint: "use another class",
+		},
 		{
 			Cluster: "usw1", Check: "network", Level: preflight.Failed, Message: long,
 			Hint: "let pods of usw1 reach pods of euw1 at that port: routes, firewalls, network policies",
