@@ -60,7 +60,7 @@ func (r *besideReader) add(a regions.Addition) regions.Problem {
 	case a.Patch.Path != "":
 		p.Code, p.Path, hint = regions.CodeInvalidPatch, a.Path+".path", "specify the path of a patch file, relative to the topology file"
 		file := path.Clean(a.Patch.Path)
-		if _, err = r.file(file); err == nil {
+		if err = r.file(file); err == nil {
 			err = r.toUTF8(file)
 		}
 		if err == nil {
@@ -85,9 +85,9 @@ type misnamed string
 func (m misnamed) Error() string { return string(m) }
 
 // file reads one file.
-func (r *besideReader) file(name string) ([]byte, error) {
-	if data, read := r.files[name]; read {
-		return data, nil
+func (r *besideReader) file(name string) error {
+	if _, read := r.files[name]; read {
+		return nil
 	}
 	real, err := followed(r.root, name)
 	var info fs.FileInfo
@@ -96,22 +96,22 @@ func (r *besideReader) file(name string) ([]byte, error) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, misnamed("file " + name + " not found in the topology's directory")
+		return misnamed("file " + name + " not found in the topology's directory")
 	case errors.Is(err, errLeadsOut):
-		return nil, fmt.Errorf("%s is a symlink that points outside the topology's directory: replace the symlink with a copy of the "+
+		return fmt.Errorf("%s is a symlink that points outside the topology's directory: replace the symlink with a copy of the "+
 			"file", name)
 	case err != nil:
-		return nil, fmt.Errorf("cannot read %s: %w", name, err)
+		return fmt.Errorf("cannot read %s: %w", name, err)
 	case !info.Mode().IsRegular():
-		return nil, misnamed(name + " is not a file")
+		return misnamed(name + " is not a file")
 	}
 	if r.size += int(info.Size()); r.size > maxBesideBytes {
-		return nil, fmt.Errorf("%s takes the total size of components and patches over the limit of %d MiB", name, maxBesideBytes>>20)
+		return fmt.Errorf("%s takes the total size of components and patches over the limit of %d MiB", name, maxBesideBytes>>20)
 	}
 	if r.files[name], err = fs.ReadFile(r.root, real); err != nil {
-		return nil, fmt.Errorf("cannot read %s: %w", name, err)
+		return fmt.Errorf("cannot read %s: %w", name, err)
 	}
-	return r.files[name], nil
+	return nil
 }
 
 // directory reads a directory with everything below it.
@@ -129,7 +129,7 @@ func (r *besideReader) directory(dir string) error {
 		case name == dir:
 			return misnamed(dir + " is not a directory")
 		}
-		_, err = r.file(name)
+		err = r.file(name)
 		return err
 	})
 }

@@ -68,7 +68,7 @@ func checkJobTTL(objects []map[string]any) []error {
 	var errs []error
 	for _, o := range objects {
 		if regions.IsKind(o, "Job") && field(o, "spec", "ttlSecondsAfterFinished") != nil {
-			errs = append(errs, fmt.Errorf("Job %s is deleted after it finishes (spec.ttlSecondsAfterFinished), so every apply would "+
+			errs = append(errs, fmt.Errorf("the Job %s is deleted after it finishes (spec.ttlSecondsAfterFinished), so every apply would "+
 				"run it again: remove this field, or remove the Job from spec.base", nameOf(o)))
 		}
 	}

@@ -85,7 +85,7 @@ func (l *commandLine) readEnv(w *Workload, start startup.Start) {
 		}
 	}
 	for _, match := range unsetVariables.FindAllStringSubmatch(l.script, -1) {
-		for _, name := range strings.Fields(match[1] + match[2]) {
+		for name := range strings.FieldsSeq(match[1] + match[2]) {
 			delete(l.env, name)
 		}
 	}

@@ -41,7 +41,7 @@ func AddressProbe(address string, aim time.Duration, secrets ...string) (Probe, 
 	}
 	ask, known := askers()[u.Scheme]
 	if !known {
-		return p, fmt.Errorf("%q has no supported scheme: a probe must start with http://, https://, tcp://, dns://, exec: or pod:",
+		return p, fmt.Errorf("%q has no supported scheme: a probe must start with exec:, pod:, http://, https://, tcp:// or dns://",
 			address)
 	}
 	if u.User != nil {

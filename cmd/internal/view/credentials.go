@@ -52,7 +52,7 @@ func (c Credentials) Text(w io.Writer) {
 		if !k.Expires.IsZero() {
 			until = "expires " + k.Expires.Format(time.RFC3339)
 		}
-		rows = append(rows, []string{k.Cluster, "used to watch " + k.Watches, k.Action, until})
+		rows = append(rows, []string{k.Cluster, "watches " + k.Watches, k.Action, until})
 	}
 	plainTable(w, rows)
 }

@@ -114,8 +114,9 @@ func survivalClaims(steady, updating regions.Failure, guaranteed *planner.Guaran
 			return survive(goal)
 		case regions.FailureNone:
 			return "may not tolerate the loss of a node" + reason
+		default:
+			return survive(actual) + reason
 		}
-		return survive(actual) + reason
 	}
 	return claim(steady, guaranteed.Failure), claim(updating, guaranteed.WhileUpdating)
 }
