@@ -43,7 +43,7 @@ func (b *needs) destroyData() {
 	b.here("to delete the data volumes", core, "persistentvolumeclaims", "", "get", "delete")
 	b.listVolumes()
 	b.forgotten()
-	const empty = "to delete a namespace that quorate created, once it is empty; without this permission the namespace is kept"
+	const empty = "to delete an empty namespace that quorate created; without this permission the namespace is kept"
 	namespaces := []string{b.site.Namespace}
 	if b.site.KeepsCA {
 		ca := regions.CAName(b.site.Deployment)

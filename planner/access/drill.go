@@ -21,9 +21,9 @@ func (b *needs) drill() {
 	b.here("to delete the NetworkPolicy that isolates pods during a drill", networking, "networkpolicies", name, "delete")
 	b.here("to find NetworkPolicies that would still allow the traffic", networking, "networkpolicies", "", "list")
 	for _, r := range [][2]string{{core, "services"}, {discovery, "endpointslices"}} {
-		b.add("to read the API server's addresses for the api-loss drill", true, r[0], r[1], "default", "kubernetes", "get")
+		b.add("to read the API server's addresses for the \"api-loss\" drill", true, r[0], r[1], "default", "kubernetes", "get")
 	}
-	b.here("to test that pod creation is blocked, and to have the pods recreated afterwards", core, "pods", "", "create")
+	b.here("to test that a drill blocks pod creation, and to trigger pod recreation after the drill", core, "pods", "", "create")
 	b.here("to delete the pods that a drill targets", core, "pods", "", "get", "delete")
 	b.here("to mark each StatefulSet as locked by the current run, and to make its controller recreate pods immediately", apps,
 		"statefulsets", "", "get",

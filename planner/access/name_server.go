@@ -6,7 +6,8 @@ import "quorate.dev/quorate/regions"
 // plan may have to issue new ones. With certificates of the user's own, a plan lists CronJobs instead.
 func (b *needs) secret() {
 	if b.site.Secure {
-		b.add("to check that the pods mount the recorded certificates", true, core, "secrets", b.site.Namespace,
+		b.add("to check that the certificates that the pods mount match the ones that quorate recorded", true, core, "secrets",
+			b.site.Namespace,
 			regions.CertificatesName(b.site.Deployment), "get")
 	}
 	if b.site.OwnCertificates {

@@ -58,8 +58,8 @@ func (b *needs) identify() {
 // state adds what it takes to see the deployment's state here (regions/kube/observe.go).
 func (b *needs) state() {
 	record := regions.RecordName(b.site.Deployment)
-	b.add("to find conflicting quorate installations by their state ConfigMaps in all namespaces (RBAC cannot restrict list by label); "+
-		"required only for the first installation",
+	b.add("to search all namespaces for the state ConfigMaps of conflicting quorate installations; required only for the first "+
+		"installation (RBAC cannot restrict list by label)",
 		b.site.Recorded, core, "configmaps", "", "", "list")
 	b.here("to read the status of the replicas", apps, "statefulsets", "", "list")
 	b.here("to read the status of the replicas", apps, "controllerrevisions", "", "list")
@@ -88,8 +88,8 @@ func (b *needs) state() {
 
 // volumes adds what it takes to see from which nodes a replica's disk can be reached (regions/kube/place.go).
 func (b *needs) volumes() {
-	b.add("to find the nodes that can mount a replica's PV when its current node is unschedulable; without this permission quorate uses "+
-		"that node's availability zone", true,
+	b.add("to find the nodes that can mount a replica's PV when the replica's node is unschedulable; without this permission quorate "+
+		"assumes that every node in the same availability zone can mount the PV", true,
 		core, "persistentvolumes", "", "", "get")
 }
 
@@ -135,7 +135,8 @@ func (b *needs) election() {
 
 // look adds what it takes to ask for names from inside replicas, and to ask the name servers inside the clusters.
 func (b *needs) look() {
-	b.here("to run DNS lookups inside a replica (get for WebSocket, create for SPDY; both since Kubernetes 1.35)", core, "pods/exec", "",
+	b.here("to run DNS lookups inside a replica (WebSocket needs \"get\" and SPDY needs \"create\"; Kubernetes 1.35 and later require "+
+		"both)", core, "pods/exec", "",
 		"get", "create")
 	if b.site.Inside {
 		b.here("to query the in-cluster DNS server", core, "pods/portforward", "", "get", "create")
@@ -160,7 +161,8 @@ func (b *needs) clusterResources() {
 // probe adds a short-lived pod that checks the network, and commands in it or in a replica (regions/kube/probe.go).
 func (b *needs) probe() {
 	b.here("to create and delete the network check Job", batch, "jobs", "", "create", "delete")
-	b.here("to run the network check inside a pod (get for WebSocket, create for SPDY; both since Kubernetes 1.35)", core, "pods/exec", "",
+	b.here("to run the network check inside a pod (WebSocket needs \"get\" and SPDY needs \"create\"; Kubernetes 1.35 and later require "+
+		"both)", core, "pods/exec", "",
 		"get", "create")
 }
 

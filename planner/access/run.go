@@ -26,8 +26,8 @@ func (b *needs) lock() {
 	b.add(why, true, policy, "poddisruptionbudgets", b.site.Namespace, "", "list")
 	b.add(why, true, policy, "poddisruptionbudgets/status", b.site.Namespace, "", "update")
 	if b.site.Execs {
-		b.here("to run database commands, such as initialisation, inside a replica (get for WebSocket, create for SPDY; both since "+
-			"Kubernetes 1.35)",
+		b.here("to run database commands, such as initialisation, inside a replica (WebSocket needs \"get\" and SPDY needs \"create\"; "+
+			"Kubernetes 1.35 and later require both)",
 			core, "pods/exec", "", "get", "create")
 	}
 	if b.site.Inside {
@@ -47,7 +47,8 @@ func (b *needs) follow() {
 
 // client adds what it takes to work with the database by hand.
 func (b *needs) client() {
-	b.here("to run the database client inside a replica (get for WebSocket, create for SPDY; both since Kubernetes 1.35)", core,
+	b.here("to run the database client inside a replica (WebSocket needs \"get\" and SPDY needs \"create\"; Kubernetes 1.35 and later "+
+		"require both)", core,
 		"pods/exec", "", "get", "create")
 	b.add("to choose a ready replica; without this permission the first replica is used", true, core, "pods", b.site.Namespace, "", "get")
 }

@@ -162,8 +162,8 @@ func (j *judge) recovery(r Recovery) {
 	case r.Least > j.aimed.Recover:
 		j.fail("recovery took at least %s, which exceeds the recovery time objective of %s", round(r.Least), j.aimed.Recover)
 	case r.Returned && j.aimed.Lasts > 0:
-		j.doubt("the service recovered only after the failure was reverted (after %s), so the recovery time objective of %s could not "+
-			"be verified. Re-run the drill with a longer --duration", j.aimed.Lasts, j.aimed.Recover)
+		j.doubt("the recovery time objective of %s could not be verified: the failure lasted only %s, and the service recovered only "+
+			"after the failure was reverted. Re-run the drill with a longer --duration", j.aimed.Recover, j.aimed.Lasts)
 	case r.Most > j.aimed.Recover:
 		j.doubt("recovery took between %s and %s, so it may have exceeded the recovery time objective of %s", round(r.Least),
 			round(r.Most), j.aimed.Recover)

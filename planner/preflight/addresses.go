@@ -24,14 +24,14 @@ func (j *judge) dnsServers() {
 		case holder != "" && holder != j.site.NameServer:
 			good = false
 			j.say(Failed, check, fmt.Sprintf("IP address %s is already used by Service %s", addr, holder),
-				"set dnsServers to an unused IP address"+j.freeLike(addr))
+				"set \"dnsServers\" in the topology to an unused IP address"+j.freeLike(addr))
 		case inAny(services.Ranges, addr):
 		case services.Assumed || len(services.Ranges) == 0:
 			known = false
 		default:
 			good = false
 			j.say(Failed, check, fmt.Sprintf("%s is outside the cluster's Service CIDR (%s)", addr, texts(services.Ranges)),
-				"set dnsServers to an unused IP address in the Service CIDR"+j.freeLike(addr))
+				"set \"dnsServers\" in the topology to an unused IP address in the Service CIDR"+j.freeLike(addr))
 		}
 	}
 	switch {
@@ -72,7 +72,7 @@ func (j *judge) podCIDRs() {
 	if len(outside) == 0 {
 		text := "all pod IP addresses are within podCIDRs (" + strings.Join(j.site.PodCIDRs, ", ") + ")"
 		if len(seen) == 0 {
-			text = "no pods are running yet, so podCIDRs was not compared with actual pod IP addresses"
+			text = "no pods are running yet, so the topology's podCIDRs were not compared with actual pod IP addresses"
 		}
 		j.say(OK, check, text, "")
 		return
@@ -87,8 +87,8 @@ func (j *judge) podCIDRs() {
 	}
 	actual, _ := j.site.Ground.Pods.Ranges(avoid)
 	j.say(level, check, fmt.Sprintf("%d of %d pod IP addresses are outside podCIDRs (%s), for example %s", len(outside), len(seen),
-		strings.Join(j.site.PodCIDRs, ", "), outside[0]), "list every pod CIDR in the topology, most likely podCIDRs: ["+texts(actual)+
-		"]. The DNS server only answers clients in these ranges, so a replica outside them cannot resolve its peers")
+		strings.Join(j.site.PodCIDRs, ", "), outside[0]), "list every pod CIDR in the topology, most likely `podCIDRs: ["+texts(actual)+
+		"]`. Replicas outside podCIDRs cannot resolve their peers, because the DNS server only answers clients in those ranges")
 }
 
 // overlap checks that no two clusters share pod addresses, if pods reach one another by their addresses.
@@ -107,20 +107,21 @@ func (j *judge) overlap(sites []Site) {
 			if shared, found := addresses.Overlap(ranges(a.PodCIDRs), ranges(b.PodCIDRs)); found {
 				clean = false
 				j.say(Failed, check, fmt.Sprintf("the declared podCIDRs of %s and %s overlap in %s", a.Cluster, b.Cluster, shared),
-					"in a flat network, every cluster needs its own pod CIDR")
+					"give every cluster its own pod CIDR, so that pods can connect across clusters")
 			}
 			switch shared, sure, found := addresses.Share(used[i], used[i+1+k]); {
 			case !found:
 			case sure:
 				clean = false
 				j.say(Failed, check, fmt.Sprintf("%s and %s both assign pod IP addresses from %s", a.Cluster, b.Cluster, shared),
-					"a flat network cannot connect clusters with overlapping pod CIDRs: change the pod CIDR of one cluster, which "+
-						"usually means recreating the cluster")
+					"change the pod CIDR of one cluster, which usually means recreating that cluster. Pods cannot connect across "+
+						"clusters with overlapping pod CIDRs")
 			default:
 				clean = false
-				j.say(Warning, check, fmt.Sprintf("%s and %s appear to assign pod IP addresses from the same range, %s", a.Cluster,
-					b.Cluster, shared), "check that the pod IP addresses do not overlap: some network plugins ignore the nodes' "+
-					"podCIDR, and clusters in one network may use separate subnets")
+				j.say(Warning, check, fmt.Sprintf("the pod IP ranges of %s and %s may overlap in %s (estimated from the nodes' podCIDR "+
+					"or from running pods)", a.Cluster, b.Cluster, shared), "compare the pod IP ranges in the CNI or subnet "+
+					"configuration of both clusters. If the ranges overlap, change the range of one cluster. Otherwise, ignore this "+
+					"warning")
 			}
 		}
 	}

@@ -53,11 +53,12 @@ func (j *judge) tight(check string, p Pool, fit int64) {
 		}
 		if len(nodes) > 0 && Fits(nodes, p) == 0 {
 			j.say(Warning, check, fmt.Sprintf("%s: no capacity for a replica in availability zone %s", p.Name, zone),
-				"add capacity in that zone; otherwise more replicas are scheduled in the other zones")
+				"add node capacity in that zone. Otherwise the replicas will be spread unevenly across zones")
 			return
 		}
 	}
-	j.say(OK, check, fmt.Sprintf("%s: capacity for %d replicas, %d to schedule%s", p.Name, fit, p.Replicas, apart(p)), "")
+	j.say(OK, check, fmt.Sprintf("%s: the nodes have capacity for %d replicas, and %d need to be scheduled%s", p.Name, fit, p.Replicas,
+		apart(p)), "")
 }
 
 // Fits returns how many replicas of a pool fit on the nodes if no others come. All replicas of a pool are alike, so the sum

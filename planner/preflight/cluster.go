@@ -35,7 +35,8 @@ func (j *judge) zoneCopy() {
 	case !j.settings.ZoneLabels:
 	case j.site.ZoneCopy == regions.ZoneNotCopied:
 		j.say(Failed, check, "the API server does not copy a node's zone label to its pods, which `locality.zone: podLabel` requires",
-			"enable feature gate PodTopologyLabelsAdmission and admission plugin PodTopologyLabels, or choose another locality.zone")
+			"enable feature gate PodTopologyLabelsAdmission and admission plugin PodTopologyLabels on the API server. If you cannot, "+
+				"choose another value for locality.zone in the topology")
 	case j.site.ZoneCopy == regions.ZoneCopied:
 		j.say(OK, check, "the API server copies zone labels from nodes to pods", "")
 	default:
@@ -97,14 +98,14 @@ func (j *judge) class(check, name string, size int64) {
 	}
 	if !c.Expandable {
 		j.say(Warning, check, "StorageClass "+c.Name+" ("+c.Provisioner+") does not allow volume expansion",
-			"use a StorageClass with allowVolumeExpansion if the data may grow; otherwise increasing storage.size requires `quorate "+
-				"replace --all`")
+			"if the data may grow, use a StorageClass with `allowVolumeExpansion: true`. Without it, increasing storage.size requires "+
+				"`quorate replace --all`")
 	}
 	slow, faster := regions.SlowDisk(c.Disk, size)
 	if slow != "" {
 		j.say(Warning, check, "StorageClass "+c.Name+" ("+c.Provisioner+") is slow for a database: "+slow,
-			"before the first apply, create a StorageClass with "+faster+" and set it in storage.className; existing volumes cannot "+
-				"change their StorageClass")
+			"create a StorageClass with "+faster+", and set storage.className to its name. Do this before the first apply, because "+
+				"existing volumes cannot change their StorageClass")
 	}
 	if c.LateBinding && c.Expandable && slow == "" {
 		j.say(OK, check, c.Name+" ("+c.Provisioner+")", "")
@@ -153,8 +154,8 @@ func (j *judge) zones() {
 			continue
 		}
 		j.say(Failed, check, "availability zone "+zone+" has no node that can run the replicas",
-			"add a node, correct the nodes' zone labels, or remove the zone from the topology; zones with nodes: "+
-				cmp.Or(strings.Join(live, ", "), "none"))
+			"add a node in that zone, or correct the nodes' zone labels. If the zone is not needed, remove it from the topology. Zones "+
+				"with nodes: "+cmp.Or(strings.Join(live, ", "), "none"))
 	}
 	if !failed {
 		j.say(OK, check, "nodes in "+strings.Join(live, ", "), "")

@@ -129,10 +129,11 @@ func (j *judge) clusterDNS() {
 		j.say(Warning, check, "the cluster DNS implementation was not recognised",
 			"configure the cluster DNS to forward queries for the database's DNS zone to quorate's in-cluster DNS server")
 	case d.Direct:
-		j.say(OK, check, d.Program+" needs no stub domain entry: the replicas query quorate's in-cluster DNS server directly", "")
+		j.say(OK, check, "the cluster DNS ("+d.Program+") needs no stub domain entry: the replicas query quorate's in-cluster DNS "+
+			"server directly", "")
 	default:
-		j.say(OK, check, d.Program+"; if it cannot resolve the replicas' DNS names, `quorate dns stub --cluster "+j.site.Cluster+
-			"` prints the stub domain entry to add", "")
+		j.say(OK, check, "the cluster DNS is "+d.Program+". If it cannot resolve the replicas' DNS names, add the stub domain entry "+
+			"that `quorate dns stub --cluster "+j.site.Cluster+"` prints", "")
 	}
 }
 
@@ -162,8 +163,8 @@ func (j *judge) paths(check string, p *Probe) {
 		if path.Error != "" {
 			failed = true
 			j.say(Failed, check, fmt.Sprintf("cannot open a TCP connection to cluster %s at %s: %s", path.To, path.Target, path.Error),
-				fmt.Sprintf("allow pods in %s to reach pods in %s on that port: check routes, firewalls and NetworkPolicies", path.From,
-					path.To))
+				fmt.Sprintf("check that routes, firewalls and NetworkPolicies allow pods in %s to reach pods in %s on that port",
+					path.From, path.To))
 			continue
 		}
 		if _, known := slowest[path.To]; !known {
@@ -195,7 +196,7 @@ func (j *judge) names(check string, p *Probe) {
 			continue
 		}
 		j.say(Failed, check, fmt.Sprintf("a pod cannot resolve %s: %s", n.Target, n.Error),
-			"fix the cluster DNS, or its forwarding of the database's DNS zone")
+			"check that the cluster DNS is working, and that it forwards queries for the database's DNS zone")
 	}
 	if !failed && len(p.Names) > 0 {
 		j.say(OK, check, fmt.Sprintf("all %d DNS queries from a pod succeeded", len(p.Names)), "")

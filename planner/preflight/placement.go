@@ -78,8 +78,7 @@ func (j *judge) sleeps() {
 				j.say(Failed, "server-version", fmt.Sprintf("the cluster runs Kubernetes %s, but container %s of StatefulSet %s "+
 					"requires %s or newer. The container uses a lifecycle.preStop.sleep hook, which older API servers reject by default "+
 					"(KEP-3960)", version, c.Name, p.Name, sleepVersion),
-					"upgrade the cluster; or, if the image has a sleep command, replace the hook "+
-						"with preStop.exec")
+					"upgrade the cluster. If the image has a \"sleep\" command, you can instead replace the hook with preStop.exec")
 			}
 		}
 	}

@@ -25,8 +25,8 @@ func (j *judge) podSecurity() {
 	switch {
 	case len(unknown) > 0:
 		j.say(Warning, check, "cannot check with a dry run whether the namespace admits the pods: "+distinct(unknown)[0],
-			"grant permission to create pods, which the dry run needs (see `quorate rbac --mode plan`). Or check the pods manually "+
-				"against the namespace's pod-security.kubernetes.io/… labels")
+			"grant permission to create pods, which the dry run needs (see `quorate rbac --mode plan`). If you cannot, check the pods "+
+				"manually against the namespace's Pod Security labels (pod-security.kubernetes.io/…)")
 	case len(taken) == len(j.site.Trials):
 		j.say(OK, check, "the namespace admits the pods of "+strings.Join(taken, ", "), "")
 	}

@@ -66,7 +66,8 @@ func (x *execution) restartHint(v view, cause error) string {
 		pod := planner.FindPod(v.states[id.Cluster], id)
 		touched := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, id) })
 		if pod != nil && pod.Running() && !pod.Ready && !touched {
-			return fmt.Sprintf("fix the cause, or if pod %s is hung, restart it with `quorate restart %s`. Then re-run the command", id, id)
+			return fmt.Sprintf("fix the cause, then re-run the command. If pod %s is hung, first restart it with `quorate restart %s`",
+				id, id)
 		}
 	}
 	return ""
@@ -81,11 +82,11 @@ func replaceHint(x *execution, v view, cause error) string {
 	for _, id := range inOrder(x.Topology, v) {
 		state := v.states[id.Cluster]
 		if reason := regions.LostDisk(state, id); reason != "" {
-			return fmt.Sprintf("%s: run `quorate replace %s` to give the replica a new volume, then re-run the command", reason, id)
+			return fmt.Sprintf("%s. Run `quorate replace %s` to give the replica a new volume, then re-run the command", reason, id)
 		}
 		if pod := planner.FindPod(state, id); pod != nil && pod.KeepsEnding() && x.Topology.RunsListMembers() {
-			return fmt.Sprintf("fix the error shown in the logs of pod %s, or run `quorate replace %s` if its volume is empty or "+
-				"corrupt. Then re-run the command", id, id)
+			return fmt.Sprintf("fix the error shown in the logs of pod %s. If the pod's volume is empty or corrupt, run `quorate "+
+				"replace %s`. Then re-run the command", id, id)
 		}
 	}
 	return ""
@@ -134,7 +135,7 @@ func next(cause error) string {
 	case errors.As(cause, &empty):
 		return "replace the replica with `quorate replace " + empty.replica.String() + "`, then re-run the command"
 	case errors.As(cause, &drill):
-		return "remove the leftovers of an earlier drill with `quorate drill revert`, then re-run the command"
+		return "run `quorate drill revert` to remove the failure that an earlier drill injected, then re-run the command"
 	case errors.As(cause, &old):
 		return "re-run the command to create a new plan"
 	case errors.As(cause, &foreign):
@@ -142,8 +143,8 @@ func next(cause error) string {
 	case errors.As(cause, &fewer):
 		return "restore the StatefulSet's replica count (kubectl scale), then re-run the command"
 	case errors.As(cause, &pod):
-		return "delete the modified pod while all other replicas are ready. The StatefulSet controller recreates the pod from the " +
-			"planned template"
+		return "wait until all other replicas are ready, then delete the modified pod. The StatefulSet controller recreates the pod " +
+			"from the planned template"
 	case errors.As(cause, &denied):
 		return "add imagePullSecrets to the pods with a patch in the topology, then re-run the command"
 	case errors.As(cause, &broken):

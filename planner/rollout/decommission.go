@@ -63,7 +63,7 @@ func (r recallStep) restart(ctx context.Context, seen view, id regions.ReplicaID
 	if err := local.intend("delete Pod/"+id.Pod(), seen); err != nil {
 		return err
 	}
-	r.emit(r.stepEvent(EventNote, r.step, "restarting "+id.String()+": it is still draining after being recommissioned"))
+	r.emit(r.stepEvent(EventNote, r.step, "restarting "+id.String()+": its decommission was cancelled, but the replica is still draining"))
 	if err := local.deletePod(ctx, *planner.FindPod(seen.states[id.Cluster], id)); err != nil {
 		return err
 	}

@@ -46,7 +46,8 @@ func (x breaking) begin(ctx context.Context, clusters []string) {
 	group := x.Clock.Group()
 	group.Go(func() error {
 		for x.Clock.Wait(renewing, nil, faultRenewal) {
-			x.inEach(renewing, clusters, "extend the injected failure, so it will expire automatically", x.Faults.Renew)
+			x.inEach(renewing, clusters, "extend the duration of the injected failure (the failure will expire automatically)",
+				x.Faults.Renew)
 		}
 		return nil
 	})
@@ -183,8 +184,8 @@ func (f faultStep) verify(ctx context.Context) error {
 				return nil, nil
 			case !cuts && len(f.back(v)) > 0: // or the watch does not show yet that they went
 				if back := f.back(f.observeAll(ctx, f.clusters())); len(back) > 0 {
-					return nil, fmt.Errorf("the injected failure expired early because it was not renewed; these replicas are serving "+
-						"again: %s", joinReplicas(back))
+					return nil, fmt.Errorf("the injected failure ended early because quorate did not renew it in time; these replicas "+
+						"are serving again: %s", joinReplicas(back))
 				}
 			}
 			return []string{fmt.Sprintf("the failure duration of %s to elapse", lasts)}, nil

@@ -93,7 +93,7 @@ func (c convention) noMajority(standing regions.Standing) error {
 	decides := c.deciding(standing)
 	lacking, alone := decides.Lacking(c.has), ""
 	if lacking != decides.Beside && standing.By != "" {
-		alone = " (according to " + standing.By + " only)"
+		alone = " (as recorded only in " + standing.By + ")"
 	}
 	return fmt.Errorf("%w: the lock quorum consists of %s%s, but this run holds the Lease only in %s", ErrNoMajority,
 		strings.Join(lacking.Voters, ", "), alone, strings.Join(c.having, ", "))
@@ -172,8 +172,7 @@ func (c convention) markSets(ctx context.Context, epoch int) error {
 		for _, pool := range c.Topology.Pools(declared) {
 			group.Go(func() error {
 				if err := c.Fence.Mark(ctx, cluster, pool.Name, epoch); err != nil {
-					return fmt.Errorf("cannot annotate StatefulSet %s in %s with the deployment lock's fencing token (epoch): %w",
-						pool.Name, cluster, err)
+					return fmt.Errorf("cannot annotate StatefulSet %s in %s as locked by this run: %w", pool.Name, cluster, err)
 				}
 				return nil
 			})
@@ -194,7 +193,7 @@ func (l *lock) overtaken(v view) {
 	for _, state := range v.all() {
 		for _, set := range state.StatefulSets {
 			if regions.LaterEpoch(set.Epoch, l.epoch()) {
-				l.end(fmt.Errorf("a newer run has taken over StatefulSet %s in %s", set.Name, state.Cluster))
+				l.end(fmt.Errorf("a newer run of quorate has taken over StatefulSet %s in %s", set.Name, state.Cluster))
 				return
 			}
 		}

@@ -52,11 +52,11 @@ func (h handover) moveAway(ctx context.Context, seen view) error {
 		case !serves || !own.leads():
 			return nil
 		case moved == handovers:
-			return fmt.Errorf("%s is the database leader and was not taken down: leadership was transferred away %d times, but returned "+
-				"each time", target, moved)
+			return fmt.Errorf("%s was not taken down because it is still the database leader. Leadership was transferred away %d times, "+
+				"but returned each time", target, moved)
 		}
 		if err := h.moveLeadership(ctx, seen, own); err != nil {
-			return fmt.Errorf("%s is the database leader and was not taken down: %w", target, err)
+			return fmt.Errorf("%s was not taken down because it is still the database leader: %w", target, err)
 		}
 		seen = h.observeAll(ctx, h.clusters())
 	}
@@ -109,7 +109,7 @@ func (h handover) offer(ctx context.Context, seen view, own membership, id regio
 		return err
 	}
 	if next.leader != own.member {
-		return errors.New("that replica does not follow the current leader")
+		return errors.New("the candidate replica does not follow the current leader")
 	}
 	return h.moveTo(ctx, seen, id, next.member)
 }

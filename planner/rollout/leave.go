@@ -50,8 +50,8 @@ func (w waits) foretell(e *Event, until wait, began time.Time) {
 	case without:
 		e.Message += ", until " + end + ". To continue without this cluster now, interrupt the run and re-run the command"
 	case w.GoesOn != nil && !w.ByHand:
-		e.Message += ", until " + end + " at the latest; the run continues without this cluster as soon as that is safe"
+		e.Message += ", until " + end + " at the latest. The run continues without this cluster as soon as that is safe"
 	default:
-		e.Message += ", until " + end + "; the run then stops, and you can re-run the command to continue"
+		e.Message += ", until " + end + ". If the cluster is still unreachable then, the run stops; re-run the command to continue"
 	}
 }

@@ -33,7 +33,7 @@ func (x taking) takeAll(ctx, renewing context.Context, leases *leaseSet, cluster
 	x.lock.leave(squatted, err)
 	x.emit(Event{
 		Type: EventNote, Cluster: squatted, Message: fmt.Sprintf("ignoring the deployment lock's Lease in %s, because its holder has no "+
-			"Lease in any other cluster. This run continues with the other clusters' Leases: %s", squatted, reason(err)),
+			"Lease in any other cluster. This run continues with the other clusters' Leases. Details: %s", squatted, reason(err)),
 	})
 	return nil
 }

@@ -105,7 +105,7 @@ func (l lockedRecords) Update(ctx context.Context, cluster string, change func(*
 	return l.ports.Records.Update(ctx, cluster, func(r *regions.Record) error {
 		if epoch := l.lock.epoch(); epoch > 0 {
 			if regions.LaterEpoch(r.Epoch, epoch) {
-				l.lock.end(fmt.Errorf("a newer run has taken over the state ConfigMap in %s", cluster))
+				l.lock.end(fmt.Errorf("a newer run of quorate has taken over the state ConfigMap in %s", cluster))
 				return l.lock.gone()
 			}
 			r.Epoch = epoch

@@ -99,8 +99,8 @@ func pin(r *regions.Record, v view) error {
 		word := regions.RebuiltNow(cluster, telling)
 		if pinned := r.Clusters[cluster]; pinned != "" && pinned != state.UID && !word.Replaces(pinned, state.UID) &&
 			!regions.Identified(cluster, state.UID, states) {
-			return fmt.Errorf("cluster %s is recorded with UID %s, but its kubeconfig context now points to a cluster with UID %s. "+
-				"Correct the context, or run `quorate plan` if the cluster was rebuilt", cluster, pinned, state.UID)
+			return fmt.Errorf("cluster %s is recorded with UID %s, but its kubeconfig context now points to a cluster with UID %s. If "+
+				"the context is wrong, correct it. If the cluster was rebuilt, run `quorate plan`", cluster, pinned, state.UID)
 		}
 		r.Clusters[cluster] = state.UID
 		if word.UID == state.UID && word.UID != "" {

@@ -46,8 +46,8 @@ func (b stepBase) stopIfPaused(seen view) error {
 	if len(b.plan.Leavers) > 0 {
 		restore = "restore the removed cluster and the replica counts in the topology file"
 	}
-	return removalPaused{by, "to cancel the removal, " + restore + " and run `quorate apply` (from any machine, while still paused). " +
-		"Then run `quorate resume`. Or, " + toContinue}
+	return removalPaused{by, "to cancel the removal, first " + restore + ". Next, run `quorate apply` while still paused (from any " +
+		"machine). Then run `quorate resume`. Alternatively, " + toContinue}
 }
 
 // finishesReplacement reports whether the step belongs to a replacement that has already started. A pause does not interrupt it, because

@@ -20,7 +20,7 @@ const (
 )
 
 // errNotPermitted: the run has to wait for people or for the time of day, which may take longer than any cluster.
-var errNotPermitted = errors.New("the run is waiting for a resume, an approval or a maintenance window")
+var errNotPermitted = errors.New("the run is waiting for `quorate resume`, an approval or a maintenance window")
 
 // forbidden says what the step has to wait for before it may take the targets down, or add a replica; empty: nothing. A
 // rollback only takes back what was allowed, and replicas that do not start by themselves, or are missing, may be
@@ -75,7 +75,7 @@ func (x *execution) paused(v view) string {
 
 // errPaused ends a drill or an evacuation before it takes any replica down.
 func errPaused(by string) error {
-	return fmt.Errorf("%s: run `quorate resume`, then re-run the command", by)
+	return fmt.Errorf("%s. Run `quorate resume`, then re-run the command", by)
 }
 
 // awaitPermission waits until nothing forbids the step any more. A pause ends the wait with an error if the plan still removes a member.

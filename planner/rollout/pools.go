@@ -80,7 +80,8 @@ func (p pools) recordRelease(ctx context.Context, pool string, released bool) er
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("cannot record in %s whether the partition of StatefulSet %s is pinned: %w", p.step.Cluster, pool, err)
+		return fmt.Errorf("cannot record in %s whether the rolling-update partition of StatefulSet %s is pinned: %w", p.step.Cluster,
+			pool, err)
 	}
 	return nil
 }

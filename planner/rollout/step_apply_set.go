@@ -38,7 +38,7 @@ func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
 		return fmt.Errorf("stopped waiting to apply %s in %s: %w", ref, a.step.Cluster, err)
 	}
 	if err := a.hold(ctx, ref.Name); err != nil {
-		return fmt.Errorf("cannot pin the partition of %s in %s before applying it: %w", ref, a.step.Cluster, err)
+		return fmt.Errorf("cannot pin the rolling-update partition of %s in %s before applying it: %w", ref, a.step.Cluster, err)
 	}
 	return a.apply(ctx, object)
 }
@@ -87,7 +87,7 @@ func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterSta
 func (a applyStep) known(ctx context.Context, pool string) error {
 	return a.pools().onFresh(ctx, pool, func(_ context.Context, _ view, set *regions.StatefulSetState) error {
 		if set.CurrentRevision == "" {
-			return notYet(fmt.Sprintf("the StatefulSet controller in %s to observe %s", a.step.Cluster, pool))
+			return notYet(fmt.Sprintf("the StatefulSet controller in %s to observe StatefulSet %s", a.step.Cluster, pool))
 		}
 		return nil
 	})

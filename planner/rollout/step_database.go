@@ -80,8 +80,8 @@ func (i initStep) refuse(state regions.ClusterState) error {
 			state.Cluster, record.ClusterID)
 	}
 	if record.IntentReplica != "" && record.IntentReplica != i.target().String() {
-		return fmt.Errorf("an earlier run started to initialise the database in pod %s, but this run would initialise it in pod %s",
-			record.IntentReplica, i.target())
+		return fmt.Errorf("refusing to initialise the database in pod %s, because that could create a second database: an earlier run "+
+			"started to initialise the database in pod %s", i.target(), record.IntentReplica)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (s discardStep) perform(ctx context.Context) error {
 }
 
 const (
-	nextIfDeleteDenied = "allow the denied request (RBAC or an admission policy), then re-run the command"
+	nextIfDeleteDenied = "change the RBAC rules or the admission policy to allow the denied request, then re-run the command"
 	nextForStuckVolume = "check the finalizers and events of the PVC or PV (kubectl describe). Fix the controller that blocks the " +
 		"deletion, or delete the object manually. Then re-run the command"
 )

@@ -29,7 +29,7 @@ func (f finalizeStep) satisfied(ctx context.Context) (bool, string) {
 // leaves notes that finalizing the upgrade is left to people.
 func (f finalizeStep) leaves() {
 	f.emit(Event{
-		Type: EventNote, Step: f.step.ID, Message: "automatic upgrade finalization is disabled in the database: you can roll back to " +
+		Type: EventNote, Step: f.step.ID, Message: "automatic upgrade finalization is disabled in the database. You can roll back to " +
 			"the previous version until you run `quorate finalize`",
 	})
 }
@@ -55,8 +55,8 @@ func (f finalizeStep) verify(ctx context.Context) error {
 		return f.database().recordUpgrade(ctx, nil)
 	}
 	if kept, _ := f.read(ctx, v, f.Profile.Upgrade.Finalization.Held); kept != "" {
-		return fmt.Errorf("the data version was pinned at %s outside quorate. Remove that pin in the database so that the upgrade can "+
-			"be finalized", kept)
+		return fmt.Errorf("cannot finalize the upgrade: the database's data version was pinned at %s outside quorate. Remove that pin "+
+			"in the database", kept)
 	}
 	w := finalizing{finalizeStep: f, hand: hand}
 	err := w.await(ctx, f.timeout(), time.Second)
@@ -127,7 +127,7 @@ func (w *finalizing) await(ctx context.Context, deadline, recheck time.Duration)
 func (w *finalizing) byStatement(ctx context.Context, v view) error {
 	want := w.step.Payload.Version
 	if want == "" {
-		return errors.New("cannot derive the target data version from the image tag: finalize the upgrade manually in the database")
+		return errors.New("cannot derive the target data version from the image tag. Finalize the upgrade manually in the database")
 	}
 	result, err := w.database().anywhere(ctx, v, w.Profile.Upgrade.Finalization.ByHand.Finalize, want)
 	w.late = err != nil

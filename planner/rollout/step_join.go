@@ -52,7 +52,8 @@ func (j joinStep) perform(ctx context.Context) error {
 func (j joinStep) begin(ctx context.Context, seen view) error {
 	id := j.target()
 	if planner.StartsStatic(j.Profile, seen.states[id.Cluster], id) {
-		return outdated(id.String() + " would start with a static member list: its StatefulSet must be updated first")
+		return outdated("cannot add " + id.String() + " yet: its pod template has a static member list, so its StatefulSet must be " +
+			"updated first")
 	}
 	if err := j.intend(j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
 		return err

@@ -93,7 +93,7 @@ func (r reachStep) answers(ctx context.Context, seen view, c call) string {
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
 	case got != own && own != "":
-		return fmt.Sprintf("%s to reach %s at %s (a different member responds at that name)", c.from, c.to, c.name)
+		return fmt.Sprintf("%s to reach %s at %s (that DNS name currently leads to a different member)", c.from, c.to, c.name)
 	}
 	return ""
 }

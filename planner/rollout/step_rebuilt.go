@@ -30,8 +30,8 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
 	if now := seen.states[r.Cluster].UID; now != r.UID {
-		return fmt.Errorf("cluster %s now has UID %s, but the plan shows %s: run `quorate plan` and check which cluster the context "+
-			"points to", r.Cluster, now, r.UID)
+		return fmt.Errorf("cluster %s now has UID %s, but the plan expects UID %s. Check which cluster the kubeconfig context points "+
+			"to, then run `quorate plan`", r.Cluster, now, r.UID)
 	}
 	word := regions.Rebuilt{UID: r.UID, Former: r.Former, By: r.Run, At: moment(r.Now())}
 	word.At = regions.SaidAfter(regions.RebuiltNow(r.Cluster, seen.all()).At, word.At)
@@ -52,8 +52,8 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 // say writes the word into a record, unless that knows the cluster by yet another UID meanwhile.
 func (r rebuiltStep) say(record *regions.Record, word regions.Rebuilt) error {
 	if pinned := record.Clusters[r.Cluster]; pinned != "" && pinned != word.UID && !word.Replaces(pinned, word.UID) {
-		return fmt.Errorf("cluster %s is now recorded with a different UID (%s): run `quorate plan` and check which cluster the context "+
-			"points to", r.Cluster, pinned)
+		return fmt.Errorf("cluster %s is now recorded with a different UID (%s) than the plan expects. Check which cluster the "+
+			"kubeconfig context points to, then run `quorate plan`", r.Cluster, pinned)
 	}
 	record.Clusters = maps.Clone(record.Clusters)
 	if record.Clusters == nil {

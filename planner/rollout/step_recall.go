@@ -45,8 +45,8 @@ func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id r
 		if bound && disk.Volume != "" && r.Retention != nil {
 			switch done, err := r.restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
-				r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("PV %s of %s may still have the reclaim policy Retain (check with "+
-					"`quorate volumes`), because the original policy could not be restored: %s", regions.InLine(disk.Volume), id,
+				r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("cannot restore the original reclaim policy of PV %s of %s: %s. The "+
+					"PV may still have the reclaim policy Retain; check with `quorate volumes`", regions.InLine(disk.Volume), id,
 					regions.OneLine(err.Error()))))
 			case err != nil:
 				return fmt.Errorf("cannot restore the reclaim policy of PV %s in %s: %w", regions.InLine(disk.Volume), id.Cluster, err)

@@ -21,7 +21,7 @@ func (r releaseStep) satisfied(ctx context.Context) (bool, string) {
 	if set == nil || !planner.Released(state, *set) {
 		return false, ""
 	}
-	return true, fmt.Sprintf("the partition of StatefulSet %s/%s is already released", r.step.Cluster, set.Name)
+	return true, fmt.Sprintf("the rolling-update partition of StatefulSet %s/%s is already released", r.step.Cluster, set.Name)
 }
 
 func (r releaseStep) perform(ctx context.Context) error {
@@ -57,7 +57,8 @@ func (r releaseStep) harmless(_ context.Context, seen view, set *regions.Statefu
 		return notYet("the StatefulSet controller to observe the latest generation of " + set.Name)
 	}
 	if pending := planner.Pending(seen.states[r.step.Cluster], *set); pending != "" {
-		return outdated(pending + ", so the StatefulSet controller would restart the pod as soon as the partition is released")
+		return outdated(pending + ", so the StatefulSet controller would restart the pod as soon as the rolling-update partition is " +
+			"released")
 	}
 	return r.keepsDisks(seen, planner.Expected(seen.states[r.step.Cluster]))
 }
@@ -65,8 +66,8 @@ func (r releaseStep) harmless(_ context.Context, seen view, set *regions.Statefu
 func (r releaseStep) verify(ctx context.Context) error {
 	return r.pools().onFresh(ctx, r.step.Payload.Pool, func(_ context.Context, _ view, set *regions.StatefulSetState) error {
 		if set.Partition > 0 {
-			r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("StatefulSet %s/%s stays at partition %d, which was set by field manager "+
-				"%v", r.step.Cluster, set.Name, set.Partition, set.PartitionManagers)))
+			r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("the rolling-update partition of StatefulSet %s/%s stays at %d, because "+
+				"field manager %v set that value", r.step.Cluster, set.Name, set.Partition, set.PartitionManagers)))
 		}
 		return nil
 	})

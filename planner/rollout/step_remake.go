@@ -89,8 +89,8 @@ func (r remaking) orphan(ctx context.Context, seen view) (*orphaned, error) {
 		return nil, err
 	}
 	if set.TakesClaims {
-		return nil, fmt.Errorf("deleting StatefulSet %s/%s would also delete its PVCs: set its "+
-			"persistentVolumeClaimRetentionPolicy.whenDeleted to Retain", r.step.Cluster, set.Name)
+		return nil, fmt.Errorf("deleting StatefulSet %s/%s would also delete its PVCs. Set the StatefulSet's "+
+			"persistentVolumeClaimRetentionPolicy.whenDeleted to \"Retain\"", r.step.Cluster, set.Name)
 	}
 	template, waitsFor := planner.RunningTemplate(seen.states[r.step.Cluster], *set)
 	if waitsFor != "" {
@@ -138,8 +138,8 @@ func (r remaking) finish(ctx context.Context, gone orphaned, volumes []regions.V
 	if err := r.create(ctx, gone, regions.WithVolumes(r.desired(), volumes), failed != nil); err != nil {
 		return advised{
 			errors.Join(failed, fmt.Errorf("cannot recreate StatefulSet %s/%s: %w", r.step.Cluster, gone.set.Name, err)),
-			"deleted pods are not replaced while the StatefulSet is missing. Fix the cause, then re-run the command soon to recreate " +
-				"the StatefulSet and any missing pod",
+			"fix the cause, then re-run the command as soon as possible to recreate the StatefulSet. Until then, deleted pods are not " +
+				"replaced",
 		}
 	}
 	r.mark(false)
@@ -156,8 +156,8 @@ func (r remaking) create(ctx context.Context, gone orphaned, object map[string]a
 	case stands(state, was) && failed:
 		return nil
 	case planner.FindSet(state, was.Name) != nil:
-		return fmt.Errorf("%s recreated the StatefulSet before quorate did, which can terminate replicas. Suspend that client's "+
-			"reconciliation", cmp.Or(planner.FindSet(state, was.Name).AppliedBy, "another client"))
+		return fmt.Errorf("%s recreated the StatefulSet before quorate did, which can terminate replicas. Stop that client from "+
+			"reconciling the StatefulSet", cmp.Or(planner.FindSet(state, was.Name).AppliedBy, "another client"))
 	}
 	if err := r.install(ctx, planner.WithTemplate(object, gone.template), was.Replicas); err != nil {
 		return err

@@ -91,7 +91,7 @@ func (r removeStep) asPlanned(ctx context.Context, seen view) error {
 		return !now.Down[id] || slices.Contains(r.step.Payload.Targets, id)
 	})
 	if planned := r.step.Exposure; len(down) > 0 && planned != nil && now.Exposure().Slack < planned.Slack {
-		return notYet(joinReplicas(down) + " to become ready again (or re-run the command, which removes unavailable replicas first)")
+		return notYet(joinReplicas(down) + " to become ready again (to remove unavailable replicas first instead, re-run the command)")
 	}
 	return r.healthy(ctx, seen)
 }
@@ -129,12 +129,12 @@ func (r removeStep) identified(seen view, members regions.DatabaseMembers, id re
 		return nil
 	}
 	if pod := planner.FindPod(state, id); pod != nil && pod.Up() {
-		return fmt.Errorf("%s is serving, but the database has no member named %s: correct spec.advertised, or remove the member "+
-			"manually", id, r.database().host(id))
+		return fmt.Errorf("cannot find the database member of running replica %s: the database has no member named %s. If "+
+			"spec.advertised in the topology is wrong, correct it. Otherwise, remove the member manually", id, r.database().host(id))
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		return fmt.Errorf("the database has no member that matches replica %s, but has dead members without a name (%s): remove those "+
-			"members manually", id, strings.Join(dead, ", "))
+		return fmt.Errorf("the database has no member that matches replica %s. It has dead members without a name (%s), and one of them "+
+			"may be this replica. Remove those members manually", id, strings.Join(dead, ", "))
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func (r recallStep) takeBack(ctx context.Context, seen view, members regions.Dat
 	case len(leaving) == 0:
 		return r.restartDrained(ctx, seen, members)
 	case r.Profile.Members.TakeBack == nil:
-		return fmt.Errorf("profile \"%s\" cannot cancel the removal of a member: finish the removal first", r.Profile.Name)
+		return fmt.Errorf("profile \"%s\" does not support cancelling the removal of a member. Finish the removal first", r.Profile.Name)
 	}
 	if err := r.roster().change(ctx, seen, *r.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
 		return err

@@ -73,7 +73,7 @@ func (g giveUpStep) former(ctx context.Context, seen view, id regions.ReplicaID)
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database has dead members without a name (%s): if one of them belonged "+
+		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database has dead members without a name (%s). If one of them belonged "+
 			"to replica %s, remove that member manually", strings.Join(dead, ", "), id)))
 	}
 	return own.IDs(), nil

@@ -62,7 +62,7 @@ func (w withdrawStep) deserted(ctx context.Context) (seen view, err error) {
 			}
 			state := seen.states[w.step.Cluster]
 			if len(planner.Expected(state))+len(regions.Moving(state))+len(regions.Claimed(state, w.Topology.PoolNames())) > 0 {
-				return nil, outdated("cluster " + state.Cluster + " is being removed, but has replicas or replica PVCs again")
+				return nil, outdated("cannot remove cluster " + state.Cluster + ": replicas or their PVCs have reappeared in it")
 			}
 			if len(state.Pods) > 0 {
 				return []string{"pod " + state.Pods[0].ID.String() + " to terminate"}, nil

@@ -83,6 +83,6 @@ func (x *execution) action(s planner.Step) (action, error) {
 		return nil, fmt.Errorf("step %s: this version of quorate cannot run hook %q of profile \"%s\". Use the quorate version that "+
 			"created the plan", s.ID, hook, x.Profile.Name)
 	}
-	return nil, fmt.Errorf("step %s: this version of quorate cannot run steps of kind %q: use the version that created the plan", s.ID,
-		s.Kind)
+	return nil, fmt.Errorf("step %s: this version of quorate cannot run steps of kind %q. Use the quorate version that created the "+
+		"plan", s.ID, s.Kind)
 }

@@ -142,7 +142,7 @@ func (w writer) EnsureNamespace(ctx context.Context, wanted map[string]any) (App
 		return Applied{}, err
 	case live == nil:
 	case live.GetDeletionTimestamp() != nil:
-		return Applied{}, fmt.Errorf("cluster %s: %s is being deleted: wait for the deletion to finish, then re-run the command",
+		return Applied{}, fmt.Errorf("cluster %s: %s is being deleted. Wait for the deletion to finish, then re-run the command",
 			w.name, t.ref)
 	case within(object.GetLabels(), live.GetLabels()) && within(object.GetAnnotations(), live.GetAnnotations()):
 		return Applied{ResourceVersion: live.GetResourceVersion()}, nil

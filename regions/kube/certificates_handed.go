@@ -91,7 +91,7 @@ func (s certificateStore) filled(ctx context.Context, scope Scope, file, chain s
 	}
 	certificate, key := secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey]
 	if _, err := tls.X509KeyPair(certificate, key); err != nil || string(certificate) != chain { // the cause could quote the key
-		return nil, fmt.Errorf("the certificate in Secret/%s changed during validation: re-run the command", name)
+		return nil, fmt.Errorf("the certificate in Secret/%s changed during validation. Re-run the command", name)
 	}
 	return map[string]any{
 		// it says who issued them, in case cert-manager fills this Secret again

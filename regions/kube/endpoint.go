@@ -52,19 +52,19 @@ func (c *connection) Endpoint(server string) (Endpoint, error) {
 
 func endpointOf(entry *clientcmdapi.Cluster, server string) (Endpoint, error) {
 	if server == "" && entry.ProxyURL != "" {
-		return Endpoint{}, errors.New("the kubeconfig entry uses a proxy (proxy-url), which is not available to pods: set the cluster's " +
-			"apiServer in the topology")
+		return Endpoint{}, errors.New("the kubeconfig entry uses a proxy (proxy-url), which is not available to pods. Set the cluster's " +
+			"\"apiServer\" in the topology to a URL that pods can reach")
 	}
 	if server == "" {
 		server = entry.Server
 	}
 	if location, err := url.Parse(server); err != nil || location.Scheme != "https" || location.Host == "" {
-		return Endpoint{}, fmt.Errorf("%q is not an https URL, and tokens are only sent over https: correct the kubeconfig, or set the "+
-			"cluster's apiServer in the topology", server)
+		return Endpoint{}, fmt.Errorf("%q is not an https URL, and tokens are only sent over https. Use an https URL in the kubeconfig, "+
+			"or in the cluster's \"apiServer\" in the topology", server)
 	}
 	if entry.InsecureSkipTLSVerify {
 		return Endpoint{}, errors.New("the kubeconfig entry sets insecure-skip-tls-verify, and tokens are only sent to verified " +
-			"servers: use certificate-authority-data instead")
+			"servers. Replace that setting with certificate-authority-data")
 	}
 	authority := entry.CertificateAuthorityData
 	if len(authority) == 0 && entry.CertificateAuthority != "" {
@@ -74,8 +74,8 @@ func endpointOf(entry *clientcmdapi.Cluster, server string) (Endpoint, error) {
 		}
 	}
 	if len(authority) == 0 {
-		return Endpoint{}, errors.New("the kubeconfig entry has no certificate-authority-data, so pods cannot verify the server: add " +
-			"it, even if a public CA issued the server's certificate")
+		return Endpoint{}, errors.New("the kubeconfig entry has no certificate-authority-data, so pods cannot verify the server. Add " +
+			"certificate-authority-data to the entry; it is required for public CAs too")
 	}
 	return Endpoint{Server: server, TLSServerName: entry.TLSServerName, CA: authority}, nil
 }

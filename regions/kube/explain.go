@@ -48,8 +48,8 @@ func nameMissingIssuer(err error) error {
 	if !missing {
 		return err
 	}
-	return fmt.Errorf("%w: the certificate of issuer %s is missing (add it to certificate-authority in the kubeconfig; if it is an "+
-		"intermediate CA, the server can send it instead)", err, issuer)
+	return fmt.Errorf("%w: the certificate of issuer %s is missing. Add that certificate to certificate-authority in the kubeconfig. If "+
+		"the issuer is an intermediate CA, you can instead configure the server to send it", err, issuer)
 }
 
 // explainRead is explain for a read, to which a 500 is no answer: an API server says that when its etcd has no leader. (To

@@ -70,7 +70,7 @@ func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint E
 	err := s.ensure(ctx, scope, regions.HolderObjects(scope.Deployment, scope.Namespace, scope.Holder))
 	if apierrors.IsForbidden(err) {
 		s.log.WarnContext(ctx, "issuing a DNS server token for the ServiceAccount shared by all clusters, so the token cannot be "+
-			"revoked individually. `quorate rbac --mode apply` prints the permissions needed for per-cluster ServiceAccounts",
+			"revoked individually. To use one ServiceAccount per cluster, grant the permissions that `quorate rbac --mode apply` prints",
 			"cluster", s.name, "watcher", scope.Holder, "error", err)
 		return shared, nil
 	}

@@ -92,7 +92,7 @@ func (d foundDisk) remains(denied bool) regions.Remains {
 		return regions.Remains{}
 	case d.volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain:
 		return regions.Remains{Retained: true, Stays: volume + " has reclaim policy Retain, so the PV and " + atProvider(d.volume) +
-			" were not deleted; delete both manually"}
+			" were not deleted. Delete both manually"}
 	case d.volume.Status.Message != "":
 		return regions.Remains{Awaited: volume + " to be deleted (" + regions.InLine(d.volume.Status.Message) + ")"}
 	}

@@ -19,7 +19,7 @@ func checkWhole(raw clientcmdapi.Config, context *clientcmdapi.Context) error {
 		given = append(given, string(u.ClientCertificateData), string(u.ClientKeyData), u.Token, u.Password)
 	}
 	if slices.ContainsFunc(given, func(value string) bool { return slices.Contains(placeholders(), value) }) {
-		return errors.New("certificates or passwords are redacted in this file: export the kubeconfig with `kubectl config view --raw " +
+		return errors.New("certificates or passwords are redacted in this file. Export the kubeconfig with `kubectl config view --raw " +
 			"--flatten`")
 	}
 	return nil

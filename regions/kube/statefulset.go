@@ -46,7 +46,7 @@ func (s statefulSets) InstallStatefulSet(ctx context.Context, object map[string]
 			return err
 		}
 	case live.GetDeletionTimestamp() != nil:
-		return fmt.Errorf("cluster %s: %s is being deleted: wait for the deletion to finish, then re-run the command", s.name, t.ref)
+		return fmt.Errorf("cluster %s: %s is being deleted. Wait for the deletion to finish, then re-run the command", s.name, t.ref)
 	}
 	err = s.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
 		return s.splitManagers(ctx, t.ref, live, partition)
@@ -138,8 +138,8 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 		case live == nil:
 			return s.absent(t.ref)
 		case !rolloutOwned(live):
-			return fmt.Errorf("cluster %s: cannot apply %s: field manager %s does not own the replicas and partition fields, which must "+
-				"be set first", s.name, t.ref, ManagerRollout)
+			return fmt.Errorf("cluster %s: cannot apply %s: field manager %s must first own spec.replicas and the rolling-update "+
+				"partition", s.name, t.ref, ManagerRollout)
 		case !heldBack(live):
 			return fmt.Errorf("cluster %s: cannot apply %s: the rolling-update partition is below the replica count, so pods would "+
 				"restart immediately. Raise the partition first", s.name, t.ref)
