@@ -78,10 +78,10 @@ func adoptCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.options.Zone, "zone", "", "DNS `zone` for the replicas' cross-cluster DNS names")
 	flags.StringArrayVar(&o.options.Authorities, "authority", nil, "authoritative DNS server for --zone, as `host:port`; required to "+
 		"run a plan, except in a sandbox")
-	flags.StringVar(&o.options.Model, "model", "", "quorum model of a database without a built-in profile: `quorum-group` if all "+
-		"replicas vote in one group, or \"none\"")
-	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "take ownership of the fields of this field `manager`, in addition to those "+
-		"of kubectl and Helm (repeatable)")
+	flags.StringVar(&o.options.Model, "model", "", "quorum model of a database without a built-in profile: `quorum-group` (all replicas "+
+		"vote in one group) or \"none\"")
+	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "also take ownership of the fields owned by this field `manager`; fields of "+
+		"kubectl and Helm are always adopted (repeatable)")
 	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "`directory` in which to write topology.yaml and base/")
 	o.addFlags(cmd)
 	flags.BoolVar(&o.options.SkipDataVolumeChecks, "skip-data-volume-checks", false, "with --into: allow a data directory that is not "+
@@ -128,7 +128,8 @@ func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
 			files[name] = existing
 		case adopt.LacksOnlyScaleInProtection(existing, earlier):
 			files[name] = existing
-			fmt.Fprintf(a.err, "note: existing file %s was not changed; consider adding `scaleInProtection: enabled` to its spec\n", path)
+			fmt.Fprintf(a.err, "note: %s already exists and was not changed. To guard against accidental scale-downs, add "+
+				"`scaleInProtection: enabled` to its spec\n", path)
 		}
 	}
 }
@@ -183,9 +184,9 @@ func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 			if n == 0 {
 				return nil
 			}
-			return failure.Unsafe(fmt.Errorf("cannot adopt the database: the plan would restart %d replicas, and adopt never restarts "+
-				"pods (nothing was changed). Edit the files in %s to remove the differences shown above. To roll out the differences "+
-				"instead, run `quorate apply -f %s`", n, o.dir, file))
+			return failure.Unsafe(fmt.Errorf("cannot adopt the database, because the plan would restart %d replicas and `quorate adopt` "+
+				"never restarts pods (nothing was changed). Edit the files in %s to remove the differences shown above. If the restarts "+
+				"are acceptable, run `quorate apply -f %s` instead", n, o.dir, file))
 		},
 	})
 	switch {

@@ -48,8 +48,8 @@ func applyCommand(a *app) *cobra.Command {
 		},
 	}
 	changeFlags(cmd, &how)
-	how.instead = "review `quorate plan`, then pass --auto-approve. Alternatively, save the plan with `quorate plan -o FILE` and run " +
-		"`quorate apply FILE`"
+	how.instead = "review the output of `quorate plan`, then re-run the command with --auto-approve. Alternatively, save the plan with " +
+		"`quorate plan -o FILE` and run `quorate apply FILE`"
 	cmd.Flags().BoolVar(&unchecked, "skip-preflight", false, "skip the preflight checks before an installation")
 	planFlags(cmd, a)
 	return cmd

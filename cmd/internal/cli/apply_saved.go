@@ -30,8 +30,8 @@ func (e stalePlan) Error() string {
 // the plan. A --reapply that the plan does not have has no effect and is accepted.
 func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	if len(a.wishes.Without) > 0 {
-		return failure.Advise(failure.Invalid(errors.New("--exclude-region cannot be used with a saved plan, which requires every "+
-			"region to be part of the lock quorum")),
+		return failure.Advise(failure.Invalid(errors.New("--exclude-region cannot be used with a saved plan. To apply a saved plan, "+
+			"every region must take part in the deployment lock")),
 			"run `quorate apply --exclude-region REGION` without a plan file")
 	}
 	if err := a.checkWishes(false); err != nil {
@@ -52,7 +52,8 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 	if other := slices.DeleteFunc(slices.Clone(said), isIn(wanted)); len(other) > 0 {
 		return failure.Advise(failure.Invalid(fmt.Errorf("cannot use %s with plan %s: the plan was saved with different flags",
 			strings.Join(other,
-				" "), file)), "pass only the flags that the plan was saved with, or save a new plan: "+a.planAgain(file, said...))
+				" "), file)), "pass only the flags that the plan was saved with. To use the new flags, save a new plan: "+
+			a.planAgain(file, said...))
 	}
 	if unsaid := slices.DeleteFunc(slices.Clone(wanted), isIn(said)); len(unsaid) > 0 {
 		return failure.Advise(failure.Invalid(fmt.Errorf("plan %s was saved with %s. Override flags must be repeated at apply time, so "+
@@ -121,7 +122,7 @@ func (a *app) afterSavedRun(file string, err error) error {
 	if !is[*rollout.Stopped](err) || exitCode(err) != ExitError {
 		return err // the same command can continue, whatever the topology
 	}
-	return failure.Advise(err, nextStep(err)+"; if you change the topology, save a new plan first: "+a.planAgain(file))
+	return failure.Advise(err, nextStep(err)+". If you change the topology, save a new plan first: "+a.planAgain(file))
 }
 
 // savedDeployment checks everything about a saved plan that can be checked without contacting a cluster, then connects to its clusters.
@@ -131,8 +132,8 @@ func (a applyCmd) savedDeployment(ctx context.Context, file string, saved *plann
 		return nil, err
 	}
 	if name := w.Topology.Metadata.Name; saved.Deployment != name {
-		return nil, failure.Invalid(fmt.Errorf("%s is a plan for deployment %s, but %s describes deployment %s: select the matching "+
-			"topology file with -f", file, saved.Deployment, w.File, name))
+		return nil, failure.Invalid(fmt.Errorf("%s is a plan for deployment \"%s\", but %s describes deployment \"%s\". Select the "+
+			"matching topology file with -f", file, saved.Deployment, w.File, name))
 	}
 	if moved := saved.MovedOffline(w.Input(nil)); len(moved) > 0 {
 		return nil, a.stale(file, moved)

@@ -63,14 +63,15 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 	}
 	for _, issued := range w.Profile.Certificates.Issued {
 		if issued.Server && issued.User == user {
-			return failure.Invalid(fmt.Errorf("user %s is reserved for authentication between replicas: choose another name", user))
+			return failure.Invalid(fmt.Errorf("user name \"%s\" is reserved for authentication between replicas. Choose another name",
+				user))
 		}
 	}
 	paths := []string{filepath.Join(dir, "client."+user+".key"), filepath.Join(dir, "client."+user+".crt")}
 	for _, path := range paths {
 		if _, err := os.Lstat(path); err == nil {
-			return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten: move it, or choose another --output-dir",
-				path))
+			return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten. Move the file, or choose another "+
+				"--output-dir", path))
 		}
 	}
 	client, trusted, err := session.CertificatesOf(w).IssueClient(ctx, user)
@@ -82,7 +83,7 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 	}
 	ca := filepath.Join(dir, "ca.crt") // first, since there may be the one of another deployment
 	if existing, err := os.ReadFile(ca); err == nil && string(existing) != string(trusted) {
-		return failure.Invalid(fmt.Errorf("%s already exists with different CA certificates and will not be overwritten: choose another "+
+		return failure.Invalid(fmt.Errorf("%s already exists with different CA certificates and will not be overwritten. Choose another "+
 			"--output-dir", ca))
 	} else if err != nil {
 		if err := createFileAs(ca, trusted, 0o644); err != nil {

@@ -60,8 +60,8 @@ func (a certsCmd) check(ctx context.Context) error {
 	err = errors.Join(err, unfit(w, wrong, urgent))
 	if unkept := session.CertificatesOf(w).Unkept(ctx); len(checked) > 0 && len(unkept) > 0 {
 		err = errors.Join(err, failure.Advise(fmt.Errorf("the CA private key is missing in %s", strings.Join(unkept, ", ")),
-			"run `quorate certs rotate` to copy the key from another cluster. If no cluster has the key, restore it from a backup, or "+
-				"replace the CA with `quorate certs rotate --ca`"))
+			"if another cluster has the key, run `quorate certs rotate` to copy it. Otherwise, restore the key from a backup. If there "+
+				"is no backup, replace the CA with `quorate certs rotate --ca`"))
 	}
 	if missed := issuing.Missed(w.Topology, observed); len(missed) > 0 {
 		err = errors.Join(err, failure.Advise(fmt.Errorf("replicas cannot restart, because certificates are missing: %s",
@@ -80,7 +80,8 @@ func unfit(w *session.Clusters, wrong, urgent bool) error {
 	if wrong {
 		advice := "run `quorate plan` to see which certificates will be reissued"
 		if !w.Topology.IssuesCertificates() {
-			advice = "reissue the certificates with a later expiry date, and include the DNS names listed above if clients use them"
+			advice = "reissue the certificates with a later expiry date. If clients use the DNS names listed above, include those names " +
+				"in the new certificates"
 		}
 		err = failure.Advise(errors.New("some certificates failed verification or could not be checked"), advice)
 	}

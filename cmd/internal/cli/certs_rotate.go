@@ -28,10 +28,10 @@ func certsRotateCommand(a *app) *cobra.Command {
 		Use:   "rotate",
 		Short: "Rotate the replica certificates or the CA",
 		Long: "Issue new certificates to all replicas, without restarting them.\n\n" +
-			"To rotate the certificate authority (CA), first run the command with --ca, so that the replicas trust both the current and " +
-			"the new CA. Next, give every client a new certificate and ca.crt with `quorate certs client`. Finally, run the command " +
-			"with --finish: the replicas get certificates from the new CA and stop trusting the previous CA, so clients with old " +
-			"certificates are rejected. Use the same procedure if the CA private key is lost.\n\n" +
+			"To rotate the certificate authority (CA), first run `quorate certs rotate --ca`. The replicas then trust both the current " +
+			"and the new CA. Next, give every client a new certificate and ca.crt with `quorate certs client`. Finally, run `quorate " +
+			"certs rotate --finish`. The replicas get certificates from the new CA and stop trusting the previous CA, so clients with " +
+			"old certificates are rejected. Use the same procedure if the CA private key is lost.\n\n" +
 			"Replicas can connect to each other throughout the rotation. If the database loads trusted CAs only at startup, both --ca " +
 			"and --finish restart the replicas one at a time.\n\n" +
 			"quorate generates the new CA, unless you provide one with --ca-certificate and --ca-key. For an intermediate CA, the " +
@@ -60,7 +60,7 @@ func (o rotateOptions) rotation() (planner.Rotation, error) {
 	switch {
 	case o.authority && o.finish:
 		return "", failure.Advise(failure.Invalid(errors.New("--ca and --finish cannot be used together")),
-			"run `quorate certs rotate --ca`, give every client a new certificate, then run `quorate certs rotate --finish`")
+			"first run `quorate certs rotate --ca`. After every client has a new certificate, run `quorate certs rotate --finish`")
 	case (o.certificate == "") != (o.key == ""):
 		return "", failure.Invalid(errors.New("--ca-certificate and --ca-key must be used together"))
 	case o.certificate != "" && !o.authority:

@@ -165,7 +165,8 @@ func confirmRemoval(ctx context.Context, a *app, removal *planner.Removal) error
 	for _, cluster := range removal.Unconfirmed {
 		err := a.askFor(ctx, fmt.Sprintf("To allow the removal in cluster %s, type its name: ", cluster), cluster)
 		if errors.Is(err, errNotApproved) {
-			return failure.Advise(err, "if the removal is intended, re-run and type "+cluster+", or pass --allow-removal "+cluster)
+			return failure.Advise(err, "if the removal is intended, re-run the command and type \""+cluster+"\" at the prompt. To allow "+
+				"the removal without a prompt, pass --allow-removal "+cluster)
 		}
 		if err != nil {
 			return err

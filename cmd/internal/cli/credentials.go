@@ -106,8 +106,8 @@ func unlooked(states []regions.ClusterState) error {
 	var problems *multierror.Error
 	for _, s := range states {
 		if slices.Contains(s.NotLooked, regions.NotLookedCredentials) {
-			problems = multierror.Append(problems, fmt.Errorf("cluster %s: cannot read %s: the kubeconfig user needs permission to get "+
-				"and patch that Secret", s.Cluster, regions.NotLookedCredentials))
+			problems = multierror.Append(problems, fmt.Errorf("cluster %s: cannot read the Secret with the DNS server's tokens. The "+
+				"kubeconfig user needs permission to get and patch that Secret", s.Cluster))
 		}
 	}
 	return problems.ErrorOrNil()

@@ -58,7 +58,7 @@ func (a credentialsCmd) revoke(ctx context.Context, w *session.Clusters, cluster
 		}
 	}
 	err = a.showCredentials(credentials)
-	again := "re-run the command until it succeeds in every cluster; tokens that were already revoked stay revoked"
+	again := "re-run the command until it succeeds in every cluster. Tokens that were already revoked stay revoked"
 	return errors.Join(err, advise(problems.ErrorOrNil(), again), advise(issueErr, "run `quorate dns credentials` to issue the missing "+
 		"tokens"),
 		advise(session.Silence(observed), again))

@@ -50,8 +50,8 @@ func (a destroyCmd) destroy(ctx context.Context, name string, data bool, how con
 			}
 			if deployment := w.Topology.Metadata.Name; data && name != deployment {
 				return p, failure.Advise(failure.Invalid(fmt.Errorf("--delete-data %q does not match deployment %s in %s; nothing was "+
-					"changed", name, deployment, w.File)), "pass the name of the deployment to delete its data, or omit --delete-data "+
-					"to keep the data")
+					"changed", name, deployment, w.File)), "to delete the data, pass the name of the deployment to --delete-data. To "+
+					"keep the data, omit the flag")
 			}
 			if !how.dryRun {
 				if p.observed, err = session.OutwaitDestroy(ctx, w, p.observed); err != nil {

@@ -45,7 +45,7 @@ func (a publishCmd) dnsApply(ctx context.Context, o dns.Options, approved bool) 
 	}
 	if !approved && !a.inTerminal {
 		return failure.Advise(failure.Invalid(errors.New("dns apply requires approval, but standard input is not a terminal")),
-			"review `quorate dns plan`, then pass --auto-approve")
+			"review the output of `quorate dns plan`, then re-run the command with --auto-approve")
 	}
 	p, err := a.publication(ctx, o)
 	if err != nil {

@@ -31,8 +31,8 @@ func (a serveCmd) dnsServeInCluster(ctx context.Context, o inClusterOptions) err
 		return err
 	}
 	if err := o.check(t, a.log); err != nil {
-		return failure.Advise(failure.Invalid(err), "fix the flags; `quorate dns serve --manifests` prints a Deployment with the "+
-			"correct flags")
+		return failure.Advise(failure.Invalid(err), "fix the flags. To see a Deployment with the correct flags, run `quorate dns serve "+
+			"--manifests`")
 	}
 	if o.listen == "" {
 		o.listen = fmt.Sprintf("127.0.0.1:%d", regions.NameServerPort)

@@ -49,8 +49,8 @@ func zoneFlags(cmd *cobra.Command, o *dns.Options) {
 		dns.DeleteCapPercent))
 	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite the DNS records at this `name`, even if quorate does not own "+
 		"them (repeatable)")
-	cmd.Flags().StringArrayVar(&o.Forget, "prune", nil, "delete the DNS records of `name`: a region, cluster, pool or DNS zone that was "+
-		"removed from the topology (repeatable)")
+	cmd.Flags().StringArrayVar(&o.Forget, "prune", nil, "delete the leftover DNS records of the region, cluster, pool or DNS zone with "+
+		"this `name`, after its removal from the topology (repeatable)")
 }
 
 // publication is what would change in the zones, together with what it was made from.

@@ -63,7 +63,7 @@ func (o standingOptions) keeps() error {
 	case err != nil && n == 0:
 		return fmt.Errorf("--state %s: %w", o.state, err)
 	case string(head) != stateBegins:
-		return fmt.Errorf("--state %s: refusing to overwrite a file that is not a `quorate dns serve` state file; choose another path",
+		return fmt.Errorf("--state %s: refusing to overwrite a file that is not a `quorate dns serve` state file. Choose another path",
 			o.state)
 	}
 	return nil

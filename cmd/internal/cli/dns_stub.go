@@ -67,16 +67,17 @@ func stubCommand(a *app) *cobra.Command {
 		"separate DNS server")
 	flags.StringArrayVar(&o.addresses, "dns-address", nil, "with --chain: address at which other clusters reach a cluster's DNS, as "+
 		"`CLUSTER=IP[:PORT]` (one per cluster)")
-	flags.StringVar(&o.corefile, "corefile", "", "add the entry to this Corefile or ConfigMap manifest `file` and print the result; no "+
-		"cluster is contacted")
-	flags.StringVar(&o.values, "values", "", "add the entry to this EKS add-on configuration values `file` and print the result; no "+
-		"cluster is contacted")
+	flags.StringVar(&o.corefile, "corefile", "", "add the stub domain entry to this Corefile or ConfigMap manifest `file` and print the "+
+		"result; no cluster is contacted")
+	flags.StringVar(&o.values, "values", "", "add the stub domain entry to this `file` of EKS add-on configuration values and print the "+
+		"result; no cluster is contacted")
 	flags.StringVar(&o.configMap, "config-map", "", "`name` of the DNS ConfigMap in kube-system or in the --corefile manifest (default: "+
 		"coredns or kube-dns)")
 	flags.BoolVar(&o.apply, "apply", false, "write the changes after approval")
-	flags.BoolVar(&o.remove, "remove", false, "remove the entry instead of adding it")
-	flags.BoolVar(&o.check, "check", false, "exit with code 1 unless the entry is correct in every cluster")
-	flags.BoolVar(&o.force, "force", false, "overwrite manual changes to the entry, and allow it to shadow existing DNS names in the zone")
+	flags.BoolVar(&o.remove, "remove", false, "remove the stub domain entry instead of adding it")
+	flags.BoolVar(&o.check, "check", false, "exit with code 1 if the stub domain entry is missing or incorrect in any cluster")
+	flags.BoolVar(&o.force, "force", false, "overwrite manual changes to the stub domain entry, and write the entry even if it hides "+
+		"existing DNS names in the zone")
 	flags.BoolVar(&o.approved, "auto-approve", false, "with --apply: skip the approval prompt")
 	dryRunFlag(cmd, a)
 	cmd.MarkFlagsMutuallyExclusive("check", "apply")
@@ -119,7 +120,7 @@ func (o stubOptions) validate(inTerminal bool) error {
 		},
 		{
 			o.apply && !o.approved && !inTerminal, "dns stub requires approval, but standard input is not a terminal",
-			"review `quorate dns stub`, then pass --auto-approve",
+			"review the output of `quorate dns stub`, then re-run the command with --auto-approve",
 		},
 	} {
 		if rule.broken {

@@ -44,8 +44,8 @@ func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 	}
 	notes := edit.Notes
 	if o.chain && !o.remove {
-		notes = append(notes, "the seed DNS names (join addresses) in this output assume a new installation. A running database may use "+
-			"other replicas as seeds, which cannot be checked offline")
+		notes = append(notes, "this output assumes a new installation, because no cluster was contacted. In a running database, the "+
+			"seed DNS names (join addresses) may point to different replicas than shown here")
 	}
 	for _, note := range notes {
 		fmt.Fprintf(a.err, "note: %s\n", note)

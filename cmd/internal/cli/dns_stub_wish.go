@@ -67,8 +67,8 @@ func stubEntries(d *session.Deployment, wish clusterdns.Wish, slots []regions.Re
 			return nil, failure.Advise(failure.Invalid(err), "pass --dns-address CLUSTER=IP for each cluster. IP is the address at "+
 				"which other clusters reach that cluster's CoreDNS")
 		default:
-			return nil, failure.Advise(failure.Invalid(err), "specify the DNS server with --to IP or in spec.dns.authorities. If you "+
-				"have no DNS server, use --chain")
+			return nil, failure.Advise(failure.Invalid(err), "pass the DNS server's address with --to IP, or set spec.dns.authorities "+
+				"in the topology. If you have no DNS server, run `quorate dns stub --chain`")
 		}
 	}
 	return out, nil

@@ -126,12 +126,13 @@ func (s stubParts) others() string {
 	writable := func(p stub.Part) bool { return p.Changes() && !p.ByAddOn() }
 	var out strings.Builder
 	if names := s.named(func(p stub.Part) bool { return writable(p) && !slices.Contains(byAddOn, p.Cluster) }); len(names) > 0 {
-		out.WriteString(". Update the other clusters separately with --apply --cluster " + strings.Join(names, " --cluster "))
+		out.WriteString(". To update the other clusters, run `quorate dns stub --apply --cluster " + strings.Join(names,
+			" --cluster ") + "`")
 	}
 	for _, p := range s.parts {
 		if writable(p.Part) && slices.Contains(byAddOn, p.Cluster) {
-			fmt.Fprintf(&out, ". Update the node-local DNS cache separately with --apply --cluster %s --config-map %s", p.Cluster,
-				p.Config.Name)
+			fmt.Fprintf(&out, ". To update the node-local DNS cache, run `quorate dns stub --apply --cluster %s --config-map %s`",
+				p.Cluster, p.Config.Name)
 		}
 	}
 	return out.String()
@@ -196,10 +197,11 @@ func carried(f stub.Flavour) carriedWords {
 	default:
 		return carriedWords{
 			"the EKS add-on manages the Corefile and would revert this change",
-			"add the entry to the add-on's configuration values: pass the output of `quorate dns stub --values FILE` to `aws eks " +
-				"update-addon --configuration-values`. If CoreDNS was not installed as an EKS add-on, pass --flavour corefile",
-			"set the EKS add-on's configuration values with `aws eks update-addon --configuration-values`. To merge the entry into " +
-				"existing values, run `quorate dns stub` with --values FILE --corefile FILE",
+			"add the stub domain entry to the EKS add-on's configuration values. Generate the values with `quorate dns stub --values " +
+				"FILE`, then pass them to `aws eks update-addon --configuration-values`. If CoreDNS is not an EKS add-on, re-run the " +
+				"command with --flavour corefile instead",
+			"set the EKS add-on's configuration values with `aws eks update-addon --configuration-values`. To merge the stub domain " +
+				"entry into existing values, run `quorate dns stub --values FILE --corefile FILE`",
 		}
 	}
 }

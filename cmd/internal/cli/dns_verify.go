@@ -50,9 +50,9 @@ func verifyCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().StringArrayVar(&o.resolvers, "resolver", nil, "also query the resolver at `host:port` (repeatable)")
 	cmd.Flags().BoolVar(&o.fromClusters, "from-clusters", false, "also resolve the names from one replica in each cluster")
-	cmd.Flags().BoolVar(&o.addresses, "addresses", false, "check only A and AAAA records; use this with quorate dns stub --chain, which "+
-		"serves no SRV or PTR records")
-	cmd.Flags().DurationVar(&o.wait, "wait", 0, "retry queries with incorrect answers for up to this long")
+	cmd.Flags().BoolVar(&o.addresses, "addresses", false, "check only A and AAAA records; use this if DNS was set up with \"quorate dns "+
+		"stub --chain\", which serves no SRV or PTR records")
+	cmd.Flags().DurationVar(&o.wait, "wait", 0, "how long to retry queries that return incorrect answers")
 	return cmd
 }
 
@@ -85,7 +85,8 @@ func (a verifyCmd) dnsVerify(ctx context.Context, o verifyOptions) error {
 	asked := w.Zone().Vantages(observed, o.resolvers, o.fromClusters)
 	if len(asked) == 0 {
 		return failure.Advise(failure.Invalid(fmt.Errorf("no DNS server to query: %s does not configure one", w.File)),
-			"add the DNS server to spec.dns.authorities, or pass --resolver or --from-clusters")
+			"add your DNS server to spec.dns.authorities in the topology. Alternatively, re-run the command with --resolver HOST:PORT "+
+				"or --from-clusters")
 	}
 	wanted, end, err := w.Follow(ctx, observed)
 	if err != nil {
@@ -150,8 +151,8 @@ func mendHoles(doc matrix.Document, updated bool) string {
 		next = append(next, "check that the DNS servers and replicas listed above are running and reachable from this machine")
 	}
 	if bare > 0 {
-		next = append(next, "omit --from-clusters: the database image has neither getent nor nslookup. To test DNS from a temporary pod "+
-			"instead, run `quorate preflight --probe-image IMAGE`")
+		next = append(next, "re-run the command without --from-clusters, because the database image has neither getent nor nslookup. To "+
+			"test DNS from a temporary pod instead, run `quorate preflight --probe-image IMAGE`")
 	}
 	return strings.Join(next, ". Also ")
 }

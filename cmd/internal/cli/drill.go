@@ -54,8 +54,8 @@ func (a drillCmd) revert(ctx context.Context) error {
 		problems = multierror.Append(problems, failed[cluster])
 	}
 	if err := problems.ErrorOrNil(); err != nil {
-		return failure.Advise(pendingRevert{err}, "re-run the command when the clusters are reachable. Injected failures also expire "+
-			"automatically, one minute after the drill's process exits")
+		return failure.Advise(pendingRevert{err}, "re-run the command when the clusters are reachable. Any remaining injected failure "+
+			"expires one minute after the drill's process exits")
 	}
 	observed, err := w.Observe(ctx, false)
 	if err != nil {

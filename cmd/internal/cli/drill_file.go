@@ -54,7 +54,7 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 		return "", err
 	}
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return "", errors.New("a drill file must contain only one YAML document: remove the --- and everything after it")
+		return "", errors.New("a drill file must contain only one YAML document. Remove the \"---\" separator and everything after it")
 	}
 	known := []string{"drill"}
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -69,7 +69,7 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 		var err error
 		switch {
 		case drillField(key) != key && slices.Contains(known, drillField(key)):
-			err = fmt.Errorf("unknown field %q: in a drill file, --%s is set by the field %q", key, key, drillField(key))
+			err = fmt.Errorf("unknown field %q: the drill file equivalent of --%s is the field %q", key, key, drillField(key))
 		case !slices.Contains(known, key):
 			err = fmt.Errorf("unknown field %q: %s", key, regions.Suggest(key, known))
 		case key == "drill":
@@ -82,7 +82,7 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 		}
 	}
 	if !slices.Contains(presetNames(), name) {
-		problems = multierror.Append(problems, fmt.Errorf("invalid drill type %q: the field `drill` must be one of %s", name,
+		problems = multierror.Append(problems, fmt.Errorf("invalid drill type %q: field \"drill\" must be one of %s", name,
 			strings.Join(presetNames(), ", ")))
 	}
 	return name, problems.ErrorOrNil()
@@ -96,10 +96,10 @@ func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
 	}
 	for _, v := range values {
 		if v.Kind != yaml.ScalarNode {
-			return fmt.Errorf("field %s must be a single value", name)
+			return fmt.Errorf("field %q must be a single value, not a list or mapping", name)
 		}
 		if err := flags.Set(flag.Name, v.Value); err != nil {
-			return fmt.Errorf("%s: invalid value %q: %s", name, v.Value, rightValue(flag, v.Value))
+			return fmt.Errorf("field %q has invalid value %q: %s", name, v.Value, rightValue(flag, v.Value))
 		}
 	}
 	return nil

@@ -61,7 +61,7 @@ func lossFor(t *regions.Topology, name, lost string) (fleet.Loss, error) {
 		known = append(known, l.Name)
 	}
 	if lost == "" {
-		return fleet.Loss{}, fmt.Errorf("drill %s requires --lose, set to one of: %s", name, strings.Join(known, ", "))
+		return fleet.Loss{}, fmt.Errorf("drill type \"%s\" requires a target. Set --lose to one of: %s", name, strings.Join(known, ", "))
 	}
-	return fleet.Loss{}, fmt.Errorf("--lose %s: no such %s in the topology: %s", lost, part, regions.Suggest(lost, known))
+	return fleet.Loss{}, fmt.Errorf("--lose %s: no such %s in the topology (%s)", lost, part, regions.Suggest(lost, known))
 }

@@ -112,12 +112,12 @@ func (o *drillOptions) flags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.lose, "lose", "", "`target` of the failure: a region, an availability zone, or a replica such as use1/bank-0 "+
 		"(required)")
-	flags.DurationVar(&o.lasts, "duration", 5*time.Minute, "how long the failure lasts; ignored for replica-loss")
+	flags.DurationVar(&o.lasts, "duration", 5*time.Minute, "how long the injected failure lasts; ignored for drill type \"replica-loss\"")
 	flags.DurationVar(&o.watch, "observe", time.Minute, "how long to probe before the failure and after recovery")
 	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "recovery time objective (RTO): maximum time from the start of the "+
 		"failure until all probes succeed again")
 	flags.StringArrayVar(&o.asks, "probe", nil, "also probe this `address` from this machine: http://…, https://…, tcp://host:port, "+
-		"dns://server/name or exec:command; pod:command runs in one replica of each unaffected region (repeatable)")
+		"dns://server/name or exec:command. With pod:command, the command runs in one replica of each unaffected region (repeatable)")
 	flags.IntVar(&o.most, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
 	flags.BoolVar(&o.writes, "write", false, "write to the database during the drill, and count lost acknowledged writes")
 	flags.IntVar(&o.writesLost, "max-lost-writes", 0, "number of acknowledged writes that may be lost without failing the drill")

@@ -37,7 +37,7 @@ func replaceFile(path string, before, after []byte) error {
 	case err != nil:
 		return fmt.Errorf("cannot re-read %s (the file was not changed): %w", path, err)
 	case !bytes.Equal(now, before):
-		return failure.Invalid(fmt.Errorf("%s was modified after quorate read it: review the file, then re-run the command", path))
+		return failure.Invalid(fmt.Errorf("%s was modified after quorate read it. Review the file, then re-run the command", path))
 	}
 	if err := pending.Replace(target); err != nil {
 		return fmt.Errorf("cannot write %s (the file was not changed): %w", path, err)
@@ -66,6 +66,6 @@ func createFileAs(path string, data []byte, mode fs.FileMode) error {
 
 // existingFile is the error instead of overwriting a file.
 func existingFile(path string) error {
-	return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten: move it, or choose another path with "+
+	return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten. Move the file, or choose another path with "+
 		"--output-file", path))
 }

@@ -79,7 +79,7 @@ func TestDrillFilesKeepTheirFieldNames(t *testing.T) {
 		"ask": []string{"tcp://127.0.0.1:1"},
 	})
 	_, err = readDrill([]byte("{drill: zone-loss, duration: 1h}"), flags)
-	assert.ErrorContains(t, err, `--duration is set by the field "lasts"`)
+	assert.ErrorContains(t, err, `equivalent of --duration is the field "lasts"`)
 }
 
 func TestOutputShorthand(t *testing.T) {

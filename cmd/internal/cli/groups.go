@@ -51,28 +51,28 @@ func guessedCommands() map[string]string {
 	const (
 		install = "to install the database, create a topology file with `quorate init`, then run `quorate apply`"
 		upgrade = "to upgrade the database, change spec.image in the topology file, then run `quorate plan` and `quorate apply`"
-		expand  = "to expand volumes, increase spec.storage.size in the topology file and run `quorate apply`; to change the number " +
-			"of replicas, run `quorate scale`"
+		expand  = "to expand volumes, increase spec.storage.size in the topology file and run `quorate apply`. To change the number of " +
+			"replicas, run `quorate scale`"
 		evacuate = "to move leadership out of a region and stop its replicas, run `quorate region evacuate REGION`"
 		status   = "to show the replicas and their health, run `quorate status`"
 	)
 	return map[string]string{
 		"install": install, "deploy": install, "upgrade": upgrade, "resize": expand, "expand": expand, "evacuate": evacuate,
-		"get": status, "describe": status + "; for the details of a run, use `quorate history RUN`",
+		"get": status, "describe": status + ". For the details of a past run, use `quorate history RUN`",
 		"update":    "edit the topology file (spec.image for a new database version), then run `quorate plan` and `quorate apply`",
 		"diff":      "to show what would change, run `quorate plan`",
 		"uninstall": "to uninstall the database, run `quorate destroy`",
-		"delete":    "to uninstall the database, run `quorate destroy`; to delete retained PVCs, run `quorate volumes delete`",
-		"failover":  evacuate + "; to test a failover, run `quorate drill run failover-failback --lose REGION`",
-		"drain":     evacuate + "; to drain a node, use `kubectl drain`",
-		"decommission": "to decommission replicas, scale down with `quorate scale CLUSTER=N`; to replace a failed replica, run " +
-			"`quorate replace CLUSTER/POD`",
-		"backup": "quorate does not take backups: use the database's own tools, for example through `quorate sql`. To require a recent " +
-			"backup before a rollout, set spec.rollout.requireBackup",
+		"delete":    "to uninstall the database, run `quorate destroy`. To delete retained PVCs, run `quorate volumes delete`",
+		"failover":  evacuate + ". To test a failover, run `quorate drill run failover-failback --lose REGION`",
+		"drain":     evacuate + ". To drain a node, use `kubectl drain`",
+		"decommission": "to decommission replicas, scale down with `quorate scale CLUSTER=N`. To replace a failed replica, run `quorate " +
+			"replace CLUSTER/POD`",
+		"backup": "quorate does not take backups. Use the database's own tools, for example through `quorate sql`. To require a " +
+			"recent backup before a rollout, set spec.rollout.requireBackup",
 		"restore": "to restore an evacuated region, run `quorate region restore REGION`. To revert a change, run `quorate rollback`. To " +
 			"restore a backup, use the database's own tools",
 		"logs": "to show past runs, use `quorate history`; for the logs of a replica, use `kubectl logs`",
-		"rollout": "to roll out a change, run `quorate apply`; to manage a rollout, use `quorate status`, `quorate history`, " +
-			"`quorate pause`, `quorate resume` or `quorate rollback`",
+		"rollout": "to roll out a change, run `quorate apply`. The equivalents of `kubectl rollout` are `quorate status`, `quorate " +
+			"history`, `quorate pause`, `quorate resume` and `quorate rollback`",
 	}
 }

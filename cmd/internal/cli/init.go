@@ -84,7 +84,7 @@ func (a initCmd) init(ctx context.Context, f initFlags) error {
 		return existingFile(f.output)
 	}
 	if f.output == "-" && a.json() {
-		return failure.Invalid(errors.New("--output-file - and --output json both write to standard output: pass a file name to " +
+		return failure.Invalid(errors.New("\"--output-file -\" and \"--output json\" both write to standard output. Pass a file name to " +
 			"--output-file"))
 	}
 	if !slices.Contains(regions.ProfileNames(), f.Profile) {

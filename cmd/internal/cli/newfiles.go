@@ -29,9 +29,9 @@ func writeNew(dir string, files map[string][]byte) error {
 		case err != nil:
 			problems = multierror.Append(problems, err)
 		case !bytes.Equal(there, files[name]):
-			problems = multierror.Append(problems, fmt.Errorf("%s already exists and differs from the running database. Move the file, "+
-				"or choose another --output-dir. To roll out the existing file instead, run `quorate apply -f %s`", path,
-				filepath.Join(dir, "topology.yaml")))
+			problems = multierror.Append(problems, fmt.Errorf("%s already exists and does not match the running database. Move the "+
+				"file, or choose another --output-dir. To change the database to match the file instead, run `quorate apply -f %s`",
+				path, filepath.Join(dir, "topology.yaml")))
 		}
 	}
 	problems = multierror.Append(problems, strangers(filepath.Join(dir, "base"), files)...)
@@ -72,7 +72,7 @@ func strangers(base string, files map[string][]byte) []error {
 		}
 		relative, err := filepath.Rel(filepath.Dir(base), path)
 		if _, ours := files[filepath.ToSlash(relative)]; !ours && strings.HasSuffix(path, ".yaml") {
-			errs = append(errs, fmt.Errorf("%s already exists and is not part of the running database's manifests: move the file, or "+
+			errs = append(errs, fmt.Errorf("%s already exists and is not part of the running database's manifests. Move the file, or "+
 				"choose another --output-dir", path))
 		}
 		return err

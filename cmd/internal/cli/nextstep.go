@@ -50,10 +50,10 @@ func nextByKind(err error) string {
 	case errors.Is(err, errNotApproved):
 		return "to proceed, re-run the command and confirm at the prompt, or pass --auto-approve"
 	case is[*kube.Held](err):
-		return "wait for the other run to finish, then re-run the command. `quorate status` shows who holds the lock. You can safely " +
-			"interrupt a run that is only waiting for a maintenance window, an approval or `quorate resume`"
+		return "wait for the other run to finish, then re-run the command. `quorate status` shows who holds the lock. If the other run " +
+			"is paused, or is waiting for a maintenance window or an approval, you can safely interrupt it"
 	case is[*kube.LeaseLost](err):
-		return "another run now holds the lock (see `quorate status`); wait for it to finish, then re-run the command"
+		return "another run now holds the lock (see `quorate status`). Wait for that run to finish, then re-run the command"
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, context.Canceled):
 		return "re-run the command to resume"
 	case is[failure.UnsafePlan](err):

@@ -67,7 +67,7 @@ func (a planCmd) check(o planOptions) error {
 	case a.wishes.ReadOnly && o.offline:
 		return failure.Invalid(errors.New("--read-only and --offline cannot be used together"))
 	case a.wishes.ReadOnly && o.save != "":
-		return failure.Invalid(errors.New("a --read-only plan cannot be saved or applied: remove --read-only or -o"))
+		return failure.Invalid(errors.New("a plan made with --read-only cannot be saved or applied. Remove either --read-only or -o"))
 	}
 	if o.save != "" {
 		if err := mayWritePlan(o.save); err != nil {

@@ -56,10 +56,10 @@ func readPlanFile(file string) ([]byte, error) {
 func checkPlanName(file string) error {
 	switch file {
 	case "":
-		return errors.New("-o requires a file name for the saved plan: specify one, or remove -o")
+		return errors.New("-o requires a file name for the saved plan. Specify a file name, or remove -o")
 	case "-":
-		return errors.New("cannot save a plan to standard output: a saved plan must be a file that only its owner can read. Pass a file " +
-			"name to -o, or print the plan with `quorate plan --output json`")
+		return errors.New("cannot save a plan to standard output, because a saved plan must be readable only by its owner. Pass a file " +
+			"name to -o. To print the plan instead, run `quorate plan --output json`")
 	case "json", "text", "yaml", "wide":
 		return fmt.Errorf("for `quorate plan`, -o sets the file in which to save the plan, not the output format. To print JSON, use "+
 			"`quorate plan --output json`. To save to a file named %s, use `-o ./%s`", file, file)

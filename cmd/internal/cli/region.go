@@ -86,7 +86,7 @@ func checkRegion(ctx context.Context, a *app, name string) error {
 		known = append(known, r.Name)
 	}
 	if !slices.Contains(known, name) {
-		return failure.Invalid(fmt.Errorf("region %q not found in the topology: %s", name, regions.Suggest(name, known)))
+		return failure.Invalid(fmt.Errorf("region %q not found in the topology (%s)", name, regions.Suggest(name, known)))
 	}
 	return nil
 }

@@ -36,7 +36,8 @@ func (o rehearseOptions) check(cmd *cobra.Command, args []string) error {
 	case cmd.Flags().Changed("replace") && !strings.Contains(o.replace, "/"):
 		return errors.New("--replace requires one replica as CLUSTER/POD, such as use1/bank-2")
 	case o.replace != "" && (cmd.Flags().Changed("from") || len(args) > 0):
-		return errors.New("--replace starts from the current topology and cannot be combined with --from or a saved plan")
+		return errors.New("--replace cannot be combined with --from or a saved plan, because a replacement is always simulated from the " +
+			"current topology")
 	case cmd.Flags().Changed("from") && len(args) > 0:
 		return errors.New("--from cannot be combined with a saved plan, which already contains the starting state")
 	case cmd.Flags().Changed("from") && o.from == "":
@@ -170,9 +171,9 @@ func modelled(plan *planner.Plan) *planner.Plan {
 // noteNameServer notes what the model hides: it answers the replicas' names itself.
 func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
 	if refusal, missing := planner.NoNameServer(topology); missing {
-		plan.Notes = append(plan.Notes, fmt.Sprintf("DNS is provided by the simulator (as in a sandbox). On real clusters this plan "+
-			"would be refused (%s), because no DNS server is configured for the replicas' names. To fix this, %s", refusal.Code,
-			refusal.Hint))
+		plan.Notes = append(plan.Notes, fmt.Sprintf("on real clusters this plan would be refused (%s), because no DNS server is "+
+			"configured for the replicas' names. The simulator provides its own DNS, as a sandbox does. Before you apply the plan, %s",
+			refusal.Code, refusal.Hint))
 	}
 }
 
@@ -184,8 +185,8 @@ func afterRehearsal(err error) error {
 	case !is[*rollout.Stopped](err):
 		return err
 	}
-	return failure.Advise(err, "fix the cause in the topology, or set --restart-time to your replicas' actual restart time. Then re-run "+
-		"the command")
+	return failure.Advise(err, "fix the cause in the topology, then re-run the command. If a step timed out, check that --restart-time "+
+		"matches your replicas' actual restart time")
 }
 
 // faults returns an error with the rules that the engine broke on the model.

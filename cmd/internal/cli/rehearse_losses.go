@@ -152,8 +152,8 @@ func stepNamed(plan *planner.Plan, name string) (string, error) {
 		return name, nil
 	}
 	if len(plan.Steps) == 0 {
-		return "", errors.New("the plan has no steps: remove @" + name)
+		return "", errors.New("the plan has no steps at which to inject the failure. Remove \"@" + name + "\" from --lose")
 	}
-	return "", fmt.Errorf("step %q not found in the plan: specify a step number from 1 to %d, or a step ID from `quorate rehearse "+
+	return "", fmt.Errorf("step %q not found in the plan. Specify a step number from 1 to %d, or a step ID from `quorate rehearse "+
 		"--output json`", name, len(plan.Steps))
 }

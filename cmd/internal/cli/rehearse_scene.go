@@ -71,7 +71,7 @@ func (a rehearseCmd) scene(ctx context.Context, o rehearseOptions, planFile stri
 		return scene{}, err
 	}
 	if n := len(d.Topology.Replicas()); n > mostRehearsed {
-		return scene{}, failure.Invalid(fmt.Errorf("%s has %d replicas, but the simulator supports at most %d: simulate the same change "+
+		return scene{}, failure.Invalid(fmt.Errorf("%s has %d replicas, but the simulator supports at most %d. Simulate the same change "+
 			"with fewer replicas per cluster", d.File, n, mostRehearsed))
 	}
 	s := scene{wanted: d.Wanted(), restart: o.restart}
@@ -94,8 +94,8 @@ func (a rehearseCmd) scene(ctx context.Context, o rehearseOptions, planFile stri
 func (a rehearseCmd) sceneFrom(ctx context.Context, s *scene, file string) error {
 	data, err := session.ReadFile(ctx, file, a.session.AlsoRead...)
 	if err != nil {
-		return failure.Advise(fmt.Errorf("--from: %w", err), "pass an earlier version of the topology file to --from; to get one, run "+
-			"`git show main:topology.yaml > before.yaml`")
+		return failure.Advise(fmt.Errorf("--from: %w", err), "pass an earlier version of the topology file to --from. To get that "+
+			"version from git, run `git show main:topology.yaml > before.yaml`")
 	}
 	read, err := session.Parse(data, file)
 	if err != nil {
@@ -103,13 +103,13 @@ func (a rehearseCmd) sceneFrom(ctx context.Context, s *scene, file string) error
 	}
 	wanted := s.wanted.Topology
 	if was, is := read.Topology.Metadata.Name, wanted.Metadata.Name; was != is {
-		return failure.Invalid(fmt.Errorf("%s describes deployment %s, but %s describes deployment %s: --from must be an earlier "+
-			"topology of the same deployment", file, was, a.settings.GetString("file"), is))
+		return failure.Invalid(fmt.Errorf("--from must be an earlier topology of the same deployment: %s describes deployment \"%s\", "+
+			"but %s describes deployment \"%s\"", file, was, a.settings.GetString("file"), is))
 	}
 	if !slices.ContainsFunc(read.Topology.OrderedClusters(), func(c regions.Cluster) bool { return has(wanted, c.Name) }) {
-		return failure.Advise(failure.Unsafe(fmt.Errorf("%s and %s have no cluster in common: this change would install a second, empty "+
-			"database alongside the existing one", file, a.settings.GetString("file"))),
-			"keep the existing cluster names; to simulate a new installation, omit --from")
+		return failure.Advise(failure.Unsafe(fmt.Errorf("%s and %s have no cluster in common, so this change would install a second, "+
+			"empty database alongside the existing one", file, a.settings.GetString("file"))),
+			"keep the existing cluster names in the new topology. To simulate a new installation, omit --from")
 	}
 	d, err := a.session.Build(read)
 	if err != nil {
@@ -131,7 +131,7 @@ func (a rehearseCmd) savedScene(s *scene, d *session.Deployment, file string) er
 		return err
 	}
 	if name := s.wanted.Topology.Metadata.Name; saved.Deployment != name {
-		return failure.Invalid(fmt.Errorf("%s is a plan for deployment %s, but the topology describes deployment %s: select the "+
+		return failure.Invalid(fmt.Errorf("%s is a plan for deployment \"%s\", but the topology describes deployment \"%s\". Select the "+
 			"matching topology file with -f", file, saved.Deployment, name))
 	}
 	if moved := saved.MovedOffline(s.wanted); len(moved) > 0 {

@@ -46,7 +46,7 @@ func (a renderCmd) render(ctx context.Context, dir string, force bool) error {
 		return err
 	}
 	if err := tree.Write(dir, d.Rendering, tree.Options{Force: force}); err != nil {
-		err = fmt.Errorf("cannot render %s into %s: %w", d.Topology.Metadata.Name, dir, err)
+		err = fmt.Errorf("deployment %s (-o %s): %w", d.Topology.Metadata.Name, dir, err)
 		if _, disk := errors.AsType[*fs.PathError](err); disk {
 			return err // a problem of the disk, not of the input
 		}

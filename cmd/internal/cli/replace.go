@@ -45,8 +45,8 @@ func replaceCommand(a *app) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "replace every replica whose StorageClass or volume size differs from the topology")
-	cmd.Flags().StringVar(&declaredLost, "declare-lost", "", "declare the data of `CLUSTER/POD` lost, and replace the replica even "+
-		"without a quorum (if the database supports this); the PV is retained")
+	cmd.Flags().StringVar(&declaredLost, "declare-lost", "", "declare the data of `CLUSTER/POD` lost, so that the replica can be "+
+		"replaced while the database has no quorum. Not all databases support this. The PV is retained")
 	cmd.MarkFlagsMutuallyExclusive("all", "declare-lost")
 	cmd.Flags().BoolVar(&a.wishes.SkipControllerChecks, "skip-controller-checks", false, "skip the server-side dry run of the new pod "+
 		"and PVC; use this if an admission policy lets only the StatefulSet controller create them")
@@ -107,6 +107,6 @@ func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost str
 
 // leaveClaimsFlag is the flag of every command that may give up disks.
 func leaveClaimsFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "retain an old volume under its original PVC name if the PV "+
-		"cannot be rebound to a PVC named kept-*")
+	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "if an old PV cannot be rebound to a new PVC named kept-*, "+
+		"retain the PV under its original PVC name")
 }

@@ -33,7 +33,8 @@ func restartCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.restart(cmd.Context(), args, instead, how) },
 	}
 	changeFlags(cmd, &how)
-	cmd.Flags().BoolVar(&instead, "abandon-previous", false, "abandon an unfinished restart of other replicas, and start this one instead")
+	cmd.Flags().BoolVar(&instead, "abandon-previous", false, "abandon an earlier restart that did not finish, and start the requested "+
+		"restart instead")
 	expectNodesFlag(cmd, a)
 	return cmd
 }

@@ -34,8 +34,8 @@ func rollbackCommand(a *app) *cobra.Command {
 			"rollback shows a plan and runs it like any other, one replica at a time, starting with replicas that fail to start. It " +
 			"ignores rollout.requireBackup. Replicas added since the target run are removed, and replicas removed since then rejoin " +
 			"with empty volumes. A finalized database upgrade cannot be rolled back.\n\n" +
-			"Your topology file is not modified. As long as it produces the pod templates that were rolled back, `quorate apply` " +
-			"refuses it unless you pass --reapply.",
+			"Your topology file is not modified, so revert the change in that file too. Until you do, `quorate apply` refuses to roll " +
+			"out the same change again. To retry the change, run `quorate apply --reapply`.",
 		Example: "  quorate rollback\n  quorate rollback --to 20260302T100000Z-0a1b2c --auto-approve",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.rollback(cmd.Context(), run, how) },
@@ -66,12 +66,11 @@ func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way 
 		way.To.Started.UTC().Format(time.RFC3339))
 	plan := planner.Build(w.Input(observed))
 	for _, cluster := range w.LeftAlone {
-		plan.Notes = append(plan.Notes, "cluster "+cluster+" is left unchanged: it is in the topology being restored, but not in the "+
-			"current topology file")
+		plan.Notes = append(plan.Notes, "the rollback skips cluster "+cluster+", because that cluster is no longer in the topology file")
 	}
 	for _, l := range plan.Leavers {
-		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run being restored: also remove "+l.Name+
-			" from the topology file")
+		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run that you are rolling back to. Remove "+l.Name+
+			" from the topology file too")
 	}
 	if len(w.Resized) > 0 {
 		plan.Notes = append(plan.Notes, "the replica counts in the topology file differ from the rollback target, so the next apply "+
@@ -166,7 +165,7 @@ func needsAPerson(plan *planner.Plan) error {
 	if plan.Summary.Removed+len(plan.Leavers) == 0 {
 		return nil
 	}
-	return failure.Advise(errors.New("the rollback would remove newly added replicas, which requires manual approval"),
+	return failure.Advise(errors.New("the rollback needs manual approval, because it would remove newly added replicas"),
 		"run `quorate rollback` to review and approve the plan")
 }
 
@@ -190,7 +189,7 @@ func (a *app) goOnBack(ctx context.Context, w *session.Clusters, way regions.Way
 }
 
 // retry is the advice for a topology that was rolled back.
-const retry = "fix the topology, or retry the same change with `quorate apply --reapply`"
+const retry = "fix the topology, then run `quorate apply`. To retry the same change instead, run `quorate apply --reapply`"
 
 // errRolledBack is the error of a command whose run failed and was rolled back.
 var errRolledBack = errors.New("the run failed and was rolled back")

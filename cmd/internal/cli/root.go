@@ -102,13 +102,13 @@ func (a *app) configure(cmd *cobra.Command) error {
 	}
 	if out := a.settings.GetString("output"); out != "text" && out != "json" {
 		return failure.Advise(failure.Invalid(fmt.Errorf("invalid --output %q: must be text or json", out)),
-			"pass text or json; the value can also be set by QUORATE_OUTPUT or the settings file")
+			"pass --output text or --output json. If you did not pass --output, check QUORATE_OUTPUT and the settings file")
 	}
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(a.settings.GetString("log-level"))); err != nil {
 		err := fmt.Errorf("invalid --log-level %q: must be debug, info, warn or error", a.settings.GetString("log-level"))
-		return failure.Advise(failure.Invalid(err), "pass a valid level; the value can also be set by QUORATE_LOG_LEVEL or the settings "+
-			"file")
+		return failure.Advise(failure.Invalid(err), "pass a valid level to --log-level. If you did not pass --log-level, check "+
+			"QUORATE_LOG_LEVEL and the settings file")
 	}
 	a.log = slog.New(a.logHandler(cmd, level))
 	a.session = a.newSession(cmd.CommandPath())
@@ -153,7 +153,8 @@ func (a *app) readSettings(known *pflag.FlagSet) error {
 	for _, key := range file.AllKeys() {
 		if known.Lookup(key) == nil || key == alsoRead {
 			return invalid(explainRejected(fmt.Errorf("unknown setting %q", key), data),
-				"remove the setting; the file can set only the global flags listed by `quorate --help`, except --also-read")
+				"remove the setting. The settings file accepts only the global flags listed by `quorate --help`, and does not accept "+
+					"--also-read")
 		}
 	}
 	warnInvisible(a.err, path, data)

@@ -30,8 +30,8 @@ func (s *scheduleOptions) flags(cmd *cobra.Command, name, namespace string) {
 	cmd.Flags().StringVar(&s.cron, "cron", "", "CronJob `schedule`, such as '0 9 * * 1' for Mondays at 09:00 (required)")
 	cmd.Flags().StringVar(&s.timeZone, "time-zone", "", "time `zone` for --cron, such as Europe/Berlin (default: the "+
 		"kube-controller-manager's, usually UTC)")
-	cmd.Flags().StringVar(&s.name, "name", "", "`name` of the generated objects; set it to add a second schedule for a deployment "+
-		"(default: "+name+")")
+	cmd.Flags().StringVar(&s.name, "name", "", "`name` of the generated CronJob and ConfigMap; use a different name for each additional "+
+		"schedule (default: "+name+")")
 	cmd.Flags().StringVar(&s.image, "image", "", "quorate container `image` in your registry (required)")
 	cmd.Flags().StringVar(&s.namespace, "namespace", namespace, "`namespace` of the CronJob")
 }
@@ -45,8 +45,8 @@ func (s scheduleOptions) check() error {
 		problems = multierror.Append(problems, fmt.Errorf("--cron: %w", err))
 	}
 	if s.image == "" {
-		problems = multierror.Append(problems, errors.New("--image is required: build the quorate image with `make dist`, and push it "+
-			"to your registry"))
+		problems = multierror.Append(problems, errors.New("--image is required. Build the quorate image with `make dist`, push it to "+
+			"your registry, and pass its name to --image"))
 	} else if _, err := reference.ParseNormalizedNamed(s.image); err != nil {
 		problems = multierror.Append(problems, fmt.Errorf("--image %q: %w", s.image, err))
 	}

@@ -110,8 +110,8 @@ func (a volumesCmd) delete(ctx context.Context, names []string, how consent) err
 		for _, name := range names {
 			if cluster, _, placed := strings.Cut(name, "/"); placed && !slices.Contains(clusters, cluster) {
 				return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("%q: cluster %q not found in the topology", name, cluster)),
-					"specify one of: "+strings.Join(clusters, ", ")+"; for a removed cluster, `quorate volumes` prints the kubectl "+
-						"commands to use")
+					"specify one of these clusters: "+strings.Join(clusters, ", ")+". If the PVC is in a removed cluster, run `quorate "+
+						"volumes` to see the kubectl commands that delete it")
 			}
 		}
 		w, observed, err := a.session.Look(ctx, false)

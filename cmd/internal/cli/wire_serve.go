@@ -44,8 +44,8 @@ func (o *standingOptions) flags(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&o.notify, "notify", nil, "`[key@]address:port` of a secondary DNS server to notify of every change (repeatable)")
 	flags.StringSliceVar(&o.addresses, "address", nil, "`IP` at which clients reach this server, published as ns1.<zone> (repeatable; "+
 		"default: the --listen address, if routable)")
-	flags.IntVar(&o.rate, "queries-per-second", 0, "sustained limit on UDP `queries` per second from one client; -1 means no limit "+
-		"(default 5000)")
+	flags.IntVar(&o.rate, "queries-per-second", 0, "maximum sustained rate of UDP `queries` per second from one client; -1 means no "+
+		"limit (default 5000)")
 }
 
 // useless returns a flag that has no effect together with --manifests. It is empty if there is none.

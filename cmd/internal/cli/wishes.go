@@ -42,14 +42,14 @@ func planFlags(cmd *cobra.Command, a *app) {
 	flags.StringArrayVar(&a.wishes.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum; use this if "+
 		"too few regions are reachable to acquire the deployment lock (repeatable)")
 	flags.BoolVar(&a.wishes.Again, "reapply", false, "re-apply a change that was rolled back")
-	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "create a new CA when the previous CA is lost and only the database's PVCs remain; "+
-		"every client then needs a new certificate")
-	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "restart `REPLICA` (such as use1/bank-2), whose PVC is Terminating, "+
-		"with an empty volume; no other change is applied")
+	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "create a new CA if the previous CA is lost and only the database's PVCs remain. "+
+		"Every client then needs a new certificate")
+	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "restart `REPLICA` (such as use1/bank-2) with an empty volume when "+
+		"its PVC is Terminating. No other change is applied")
 	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-expand", false, "restart replicas one at a time to expand volumes that do not "+
 		"support online expansion")
-	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "use the topology's storage size and StorageClass only for new PVCs; "+
-		"migrate the existing ones with quorate replace --all")
+	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "apply a new storage size or StorageClass only to new PVCs. To migrate "+
+		"existing PVCs afterwards, run \"quorate replace --all\"")
 	cmd.MarkFlagsMutuallyExclusive("restart-to-expand", "new-volumes-only")
 	rebuiltFlag(cmd, a)
 	expectNodesFlag(cmd, a)
@@ -62,7 +62,7 @@ func planFlags(cmd *cobra.Command, a *app) {
 // skipDataVolumeChecksFlag adds the flag to every command whose plan may change a pod template.
 func skipDataVolumeChecksFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.wishes.SkipDataVolumeChecks, "skip-data-volume-checks", false,
-		"proceed even if the data directory changes or is not on a PVC; replicas may restart without their data")
+		"skip the checks that the data directory is unchanged and on a PVC. Replicas may then restart without their data")
 }
 
 // allowRemovalFlag adds the flag to every command whose plan may remove replicas or clusters.
@@ -80,13 +80,13 @@ func gitOpsSuspendedFlag(cmd *cobra.Command, a *app) {
 // rebuiltFlag adds the flag to every command that makes a plan to bring replicas back or to go on without them. No variable and
 // no settings file can set it: the person who looked at this cluster has to say so.
 func rebuiltFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().StringArrayVar(&a.wishes.rebuilt, "rebuilt", nil, "confirm that `CLUSTER` was rebuilt, and that its kubeconfig context "+
-		"is meant to point to a new, empty cluster (repeatable)")
+	cmd.Flags().StringArrayVar(&a.wishes.rebuilt, "rebuilt", nil, "confirm that `CLUSTER` was rebuilt, so its kubeconfig context now "+
+		"points to a new, empty cluster (repeatable)")
 }
 
 // expectNodesFlag adds the flag to every command that may restart replicas.
 func expectNodesFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.ExpectNodes, "expect-nodes", false, "restart replicas even if no existing node can schedule them; use "+
+	cmd.Flags().BoolVar(&a.wishes.ExpectNodes, "expect-nodes", false, "restart replicas even if their pods fit on no existing node; use "+
 		"this if an autoscaler adds nodes on demand")
 }
 

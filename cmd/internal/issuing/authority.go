@@ -54,10 +54,10 @@ func (k keeping) follows(found certificates.Authorities, generation int) error {
 	switch {
 	case next == nil:
 	case found.Next != nil && !found.Next.Equal(next):
-		return errors.New("a rotation to a different CA is still in progress: finish it first by running `quorate certs rotate --ca` " +
-			"without supplying your own CA")
+		return errors.New("a rotation to a different CA is still in progress. To resume that rotation, run `quorate certs rotate --ca` " +
+			"without --ca-certificate and --ca-key")
 	case certificates.Move(generation) == certificates.MoveTrustBoth && next.Equal(found.Present):
-		return errors.New("the supplied CA is already the current CA: supply a different CA to rotate to")
+		return errors.New("the supplied CA is already the current CA. Pass a different CA to --ca-certificate and --ca-key")
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (p Certificates) Check(ctx context.Context, observed []planner.Observation)
 			c := Checked{Replica: pod.ID}
 			// an adopted deployment has its certificates from elsewhere
 			if p.Topology.MountsCertificates() && planner.RunsInsecurely(p.Topology, state, pod) {
-				c.Problem = "was started without a certificate: run `quorate apply` to restart the replica with TLS"
+				c.Problem = "was started without a certificate. Run `quorate apply` to restart the replica with TLS"
 			}
 			out = append(out, c)
 		}

@@ -229,8 +229,8 @@ func (p Certificates) IssueClient(ctx context.Context, user string) (client cert
 	}
 	lowest, highest := certificates.Generations(told)
 	if lowest < highest && certificates.Move(highest) == certificates.MoveTrustBoth {
-		return client, nil, failure.Advise(failure.Invalid(errors.New("a CA rotation is in progress, so no client certificate can be "+
-			"issued. The new CA is not trusted in all clusters yet, and a certificate from the current CA would soon stop working")),
+		return client, nil, failure.Advise(failure.Invalid(errors.New("cannot issue a client certificate at this stage of the CA "+
+			"rotation, because the new CA is not trusted in all clusters yet")),
 			"re-run `quorate certs rotate --ca` to resume the rotation")
 	}
 	issuer, trusted := found.ForClients(lowest)

@@ -29,7 +29,8 @@ func (p Certificates) KeepWithout(ctx context.Context, leaver string) error {
 	}
 	after, _, silent, err := k.read(ctx, names)
 	if err == nil && (after.Present == nil || !after.Same(found)) {
-		err = fmt.Errorf("could not confirm that a remaining cluster stores the CA, so the CA key in %s was not deleted", leaver)
+		err = fmt.Errorf("the CA key in cluster %s was not deleted, because quorate could not confirm that another cluster has a copy",
+			leaver)
 	}
 	return errors.Join(err, silent)
 }

@@ -32,8 +32,8 @@ func SeedsKnown(observed []planner.Observation, missing error) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no reachable cluster has a state ConfigMap that assigns the seed DNS names (join addresses) to replicas: %w",
-		missing)
+	return fmt.Errorf("cannot determine which replicas the seed DNS names (join addresses) point to, because no reachable cluster has "+
+		"that information in its state ConfigMap: %w", missing)
 }
 
 // RecordedSlots keeps the seed names of a long-running server at the replicas that the clusters have on record.
@@ -62,8 +62,8 @@ func (r *RecordedSlots) Known() (<-chan struct{}, error) {
 	case <-r.known:
 		return r.known, nil
 	default:
-		return r.known, errors.New("no state ConfigMap has been read yet, so the assignment of seed DNS names (join addresses) to " +
-			"replicas is unknown")
+		return r.known, errors.New("cannot determine which replicas the seed DNS names (join addresses) point to, because no state " +
+			"ConfigMap has been read yet")
 	}
 }
 

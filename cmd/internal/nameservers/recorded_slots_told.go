@@ -44,7 +44,8 @@ func (u unreadRecords) list(separator string, describe func(unreadRecord) string
 func (r *RecordedSlots) tell(told *serve.Told, err error) {
 	if err == nil {
 		if *told != (serve.Told{}) {
-			r.log.Warn("the assignment of seed DNS names (join addresses) to replicas is readable again") // as loud as the failure
+			r.log.Warn("a state ConfigMap is readable again; resuming updates of the seed DNS names (join " +
+				"addresses)") // as loud as the failure
 		}
 		*told = serve.Told{}
 		return
@@ -53,11 +54,12 @@ func (r *RecordedSlots) tell(told *serve.Told, err error) {
 	why := unread.list(", ", func(r unreadRecord) string { return r.cluster + ": " + kube.Brief(r.err) })
 	switch whole, brief, lasts := told.Next(why, r.now()); {
 	case whole:
-		r.log.Warn("cannot read the assignment of seed DNS names (join addresses) to replicas from any state ConfigMap; leaving their "+
-			"DNS records unchanged",
+		r.log.Warn("cannot read the targets of the seed DNS names (join addresses) from any state ConfigMap; leaving those DNS records "+
+			"unchanged",
 			"error", err)
 	case brief:
 		clusters := unread.list(", ", func(r unreadRecord) string { return r.cluster })
-		r.log.Warn("still cannot read the assignment of seed DNS names (join addresses) to replicas", "unread", clusters, "for", lasts)
+		r.log.Warn("still cannot read the targets of the seed DNS names (join addresses) from any state ConfigMap", "unread", clusters,
+			"for", lasts)
 	}
 }

@@ -240,7 +240,8 @@ func (p *prober) ask(ctx context.Context, cluster string, job kube.Probe, pod st
 	if err != nil {
 		return &preflight.Probe{
 			Problem: "could not run the network check from the probe pod: " + err.Error(),
-			Mend:    "use an image with this version of quorate. To see the required permissions, run `quorate rbac --mode probe`",
+			Mend: "set --probe-image to an image of this quorate version. Also check that you have the permissions printed by " +
+				"`quorate rbac --mode probe`",
 		}
 	}
 	return preflight.Learned(cluster, "pod "+pod, asked, preflight.ReadAnswers(out))

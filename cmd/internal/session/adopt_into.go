@@ -91,8 +91,8 @@ func ProbeBetween(ctx context.Context, s *Session, clusters []adopt.Cluster, top
 func judgeNetwork(s *Session, sites []preflight.Site, check string) error {
 	found := preflight.JudgeNetwork(sites)
 	if preflight.Worst(found) == preflight.Failed {
-		return failure.Advise(failure.Unsafe(errors.New(failures("pods in these clusters must be able to reach each other by IP address "+
-			"(nothing was written or changed)", found))), "fix the failed checks, then re-run the command")
+		return failure.Advise(failure.Unsafe(errors.New(failures("the network check failed (nothing was written or changed). Pods in "+
+			"these clusters must be able to reach each other by IP address", found))), "fix the failed checks, then re-run the command")
 	}
 	for _, f := range found {
 		switch {

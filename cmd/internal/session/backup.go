@@ -100,7 +100,8 @@ func mayNotAsk(err error) bool {
 func (q questions) askLatestBackup(ctx context.Context, observed []planner.Observation) (time.Time, error) {
 	hook := q.w.Input(observed).Commands().Hooks.Backup
 	if hook == nil {
-		return time.Time{}, errors.New("the profile has no command for querying backups: set rollout.backupCommand")
+		return time.Time{}, errors.New("the database profile has no command to find the latest backup. Set rollout.backupCommand in the " +
+			"topology")
 	}
 	stdout, err := q.askAnyReplica(ctx, observed, *hook)
 	if err != nil {

@@ -113,9 +113,9 @@ func (s *Session) tell(
 	if enough {
 		heard = told
 	} else if len(told) > 0 {
-		err = errors.Join(err, failure.Advise(failure.Silent(fmt.Errorf("the request was recorded only in %s, but needs a majority of "+
-			"clusters", strings.Join(told, ", "))), "re-run the command when the other clusters are reachable. Until then, a run that "+
-			"excludes the clusters named above will not see the request"))
+		err = errors.Join(err, failure.Advise(failure.Silent(fmt.Errorf("the request must be recorded in a majority of clusters, but "+
+			"was recorded only in %s", strings.Join(told, ", "))), "re-run the command when the other clusters are reachable. Until "+
+			"then, a run sees the request only if it can reach a cluster that recorded the request"))
 	}
 	return heard, errors.Join(err, Silence(observed))
 }

@@ -58,7 +58,7 @@ func (t leaseTerms) outlast(ctx context.Context, cluster string, waiting func(st
 		}
 		if first == nil {
 			first = taken
-			waiting(fmt.Sprintf("%s is locked by %s; if that run is no longer active, the lock expires at %s", cluster, who(taken),
+			waiting(fmt.Sprintf("%s is locked by %s. If that run has crashed, the lock expires at %s", cluster, who(taken),
 				taken.Expires.Format(time.TimeOnly)))
 		}
 		if taken.Holder != first.Holder || taken.Expires.After(first.Expires) {

@@ -105,7 +105,7 @@ func (s *Session) rendered(read Declaration) (*Deployment, error) {
 	}
 	d := &Deployment{File: read.File, Topology: t, Problems: read.Problems, ReplicasAt: read.replicasAt(), read: read}
 	if d.Profile, err = kustomize.ProfileOf(t); err != nil {
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("profile %s: %w", t.Spec.Profile, err)), mendOverlays)
+		return nil, failure.Advise(failure.Invalid(fmt.Errorf("profile \"%s\": %w", t.Spec.Profile, err)), mendOverlays)
 	}
 	d.render = func(t *regions.Topology) (kustomize.Rendering, error) {
 		r, err := kustomize.RenderWithin(t, d.Profile, root, dir)
@@ -150,7 +150,8 @@ func (d Declaration) base(also []string) (root fs.FS, dir string, err error) {
 	switch {
 	case isOutside:
 		what, p.Code = outside.Error(), regions.CodeInvalidBase
-		p.Hint = "copy the directory into the git work tree, add it as a git submodule, or allow it with --also-read"
+		p.Hint = "copy the directory into the git work tree, or add it as a git submodule. To use the directory where it is, pass " +
+			"--also-read DIRECTORY"
 	case errors.Is(err, fs.ErrNotExist):
 		what = "does not exist"
 	case err != nil:
@@ -197,7 +198,7 @@ func (d *Deployment) build() error {
 // checked returns the objects of an overlay, if they are what the topology asks for in its cluster.
 func (d *Deployment) checked(overlay kustomize.Overlay, built build.Built) ([]map[string]any, error) {
 	if built.Err != nil {
-		return nil, fmt.Errorf("cannot build the overlay of %s: %w", overlay.Cluster, built.Err)
+		return nil, fmt.Errorf("cluster %s: %w", overlay.Cluster, built.Err)
 	}
 	cluster, known := d.Topology.ClusterByName(overlay.Cluster)
 	if !known {

@@ -31,8 +31,8 @@ func (w *Clusters) Authority(ctx context.Context, observed []planner.Observation
 func (w *Clusters) Targets(env func(string) string, attempts int) ([]sync.Target, error) {
 	targets, err := w.Zone().Targets(env, attempts)
 	if err != nil {
-		return nil, failure.Advise(failure.Invalid(err), "provide the TSIG keys at the locations set in the topology, or correct those "+
-			"locations. To check the topology without the keys, run `quorate validate`")
+		return nil, failure.Advise(failure.Invalid(err), "make sure that each keyFile or keyEnv listed above points to a valid TSIG "+
+			"key. To check the topology without the keys, run `quorate validate`")
 	}
 	return targets, nil
 }

@@ -69,7 +69,7 @@ func Runnable(plan *planner.Plan) error {
 	if going := plan.NamespacesGoing(); len(going) > 0 {
 		next := "re-run the command when the namespace has been deleted"
 		if !plan.Destroys {
-			next += "; `quorate apply` waits for the deletion"
+			next += ". Alternatively, run `quorate apply`, which waits for the deletion"
 		}
 		return failure.Advise(failure.Silent(fmt.Errorf("cannot proceed while the namespace is being deleted in %s", strings.Join(going,
 			", "))), next)
@@ -94,7 +94,7 @@ func LeftOut(plan *planner.Plan) error {
 			"re-run the command when the namespace has been deleted")
 	case len(silent)+len(plan.Evacuated()) == 0 && len(plan.ToReplace) > 0:
 		return failure.Advise(failure.Silent(errors.New("some steps were deferred until "+plan.Until())),
-			"run `quorate replace "+plan.ToReplace[0].String()+"`; `quorate status` lists all replicas that need replacing")
+			"run `quorate replace "+plan.ToReplace[0].String()+"`. To list all replicas that need replacing, run `quorate status`")
 	case len(silent)+len(plan.Evacuated())+len(plan.DisksAtRisk) == 0 && plan.Until() != "":
 		return failure.Advise(failure.Silent(errors.New("some steps were deferred")), "re-run the command when "+plan.Until())
 	case len(silent)+len(plan.Evacuated()) == 0:
@@ -119,7 +119,7 @@ func RestoreFirst(err error, evacuated []string, then string) error {
 	if err == nil || len(evacuated) == 0 {
 		return err
 	}
-	return failure.Advise(err, "end the evacuation with "+planner.BringBack(evacuated)+"; "+then)
+	return failure.Advise(err, "end the evacuation with "+planner.BringBack(evacuated)+". Then "+then)
 }
 
 // CheckWithout refuses --without for regions that answer, and for those that the topology does not have. It drops a region that has
@@ -136,7 +136,7 @@ func CheckWithout(w *Clusters, observed []planner.Observation) error {
 			problems = multierror.Append(problems, fmt.Errorf("--exclude-region %s: no such region in the topology", region))
 		case !slices.ContainsFunc(clusters, func(c string) bool { return !slices.Contains(answering, c) }):
 			problems = multierror.Append(problems, fmt.Errorf("--exclude-region %s: the region is reachable, and only unreachable "+
-				"regions can be excluded; remove the flag", region))
+				"regions can be excluded. Remove the flag", region))
 		}
 	}
 	if err := problems.ErrorOrNil(); err != nil {

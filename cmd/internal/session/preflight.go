@@ -89,7 +89,7 @@ func (s *Session) Probe(
 		return nil
 	}
 	if w.Topology.Spec.Network.Mode != "flat" {
-		return failure.Invalid(fmt.Errorf("network.mode is %s, but the network check requires `network.mode: flat` (pods reach each "+
+		return failure.Invalid(fmt.Errorf("network.mode is \"%s\", but the network check requires `network.mode: flat` (pods reach each "+
 			"other by IP address)", w.Topology.Spec.Network.Mode))
 	}
 	network := netcheck.Network{

@@ -57,7 +57,7 @@ func ownLink(file string, also []string) error {
 	}
 	if err := border.Linked(file, also); err != nil {
 		return failure.Advise(failure.Invalid(err),
-			"specify the file's real path instead of the symlink, or allow the symlink's target directory with --also-read")
+			"specify the file's real path instead of the symlink. To keep using the symlink, pass its target directory to --also-read")
 	}
 	return nil
 }

@@ -149,8 +149,8 @@ func (r *Recognised) judge(o planner.Observation) error {
 		return a.why
 	}
 	if err := nameservers.SeedsKnown(known, r.silence()); err != nil && r.w.Now().Sub(a.answers) < recordPatience {
-		a.why = fmt.Errorf("the cluster's identity (UID) cannot be verified yet. Waiting up to %s for another cluster's state "+
-			"ConfigMap, then accepting the cluster unverified: %w", recordPatience, err)
+		a.why = fmt.Errorf("the cluster's identity (UID) cannot be verified until another cluster's state ConfigMap is read. After %s, "+
+			"the cluster will be accepted without verification. Cause: %w", recordPatience, err)
 		return a.why
 	}
 	r.known = known

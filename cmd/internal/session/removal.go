@@ -47,8 +47,8 @@ func awaitDeleted(ctx context.Context, w *Clusters, cluster string, refs ...regi
 		said()
 		if wait.Interrupted(err) && ctx.Err() == nil {
 			err = fmt.Errorf("%s in %s is still terminating after %s%s", ref, cluster, timeout, regions.FinalizersSuffix(finalizers))
-			return failure.Advise(err, "find the finalizer that blocks the deletion (kubectl describe). Fix its controller or remove "+
-				"the finalizer, then re-run the command")
+			return failure.Advise(err, "run `kubectl describe` on the object to find the finalizer that blocks the deletion. Fix that "+
+				"finalizer's controller, or remove the finalizer. Then re-run the command")
 		}
 		if err != nil {
 			return err

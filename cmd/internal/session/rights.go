@@ -121,10 +121,11 @@ func (w *Clusters) lackingError(cluster string, mode access.Mode, needs []access
 	if regions.Leaves(w.Topology, cluster) {
 		file = "PREVIOUS (a topology file that still includes the cluster)"
 		if mode == access.Apply {
-			file += "; the permissions of --mode " + string(access.DestroyData) + " are also required"
+			file += "\n  to remove the cluster, the user also needs the permissions printed by `quorate rbac --mode " +
+				string(access.DestroyData) + "`"
 		}
 	}
-	return fmt.Errorf("cluster %s: the user of this kubeconfig context lacks permissions required for %s:%s\n"+
+	return fmt.Errorf("cluster %s: the user of this kubeconfig context lacks permissions required for \"%s\":%s\n"+
 		"  a cluster administrator can generate the RBAC manifests with: quorate rbac --mode %s --cluster %s --user NAME -f %s",
 		cluster, mode, text.String(), mode, cluster, file)
 }

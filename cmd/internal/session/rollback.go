@@ -33,8 +33,8 @@ func (s *Session) Back(
 	}
 	way, err := votesIn(w).WayBack(planner.States(observed), run, s.Now())
 	if err != nil {
-		return none(failure.Advise(failure.Invalid(err), "pick a run from `quorate history` and pass its ID with --to. Alternatively, "+
-			"restore the previous values in the topology and run `quorate apply`"))
+		return none(failure.Advise(failure.Invalid(err), "pick a run ID from `quorate history`, then run `quorate rollback --to RUN`. "+
+			"Alternatively, restore the previous values in the topology and run `quorate apply`"))
 	}
 	if way.Doubt != "" {
 		err = doubted(way)

@@ -90,7 +90,7 @@ func (w *Clusters) unrenewed(ctx context.Context, locked []regions.ClusterState,
 				return failure.Advise(&kube.Held{
 					Cluster: state.Cluster, Lease: state.Namespace + "/" + regions.RecordName(w.Topology.Metadata.Name),
 					Holder: run, Info: state.Lease.HolderInfo, Expires: w.Now().Add(leaseTTL),
-				}, "the run that holds the lock is still active: interrupt its process, or wait for it to finish")
+				}, "the run that holds the lock is still active. Interrupt its process, or wait for it to finish")
 			}
 		}
 	}
