@@ -30,7 +30,7 @@ func CheckAlsoTrust(t *Topology, now time.Time) Problems {
 				"replace it with the CA's current certificate, or remove it")
 		case now.Before(c.NotBefore):
 			warn(CodeTrustedNotYetValid, "is not valid until "+c.NotBefore.UTC().Format(time.RFC3339),
-				"do not switch tls.issuer to this CA before then; if that time has passed, check this machine's clock")
+				"wait until then before you switch tls.issuer to this CA. If that time has already passed, check this machine's clock")
 		}
 	}
 	return out

@@ -169,40 +169,43 @@ func fileCodes() []CodeDoc {
 		{codeTooManyAliases, SeverityError, "the YAML aliases in the file expand to too many values"},
 		{codeMergeKey, SeverityError, "YAML merge keys (<<) are not supported"},
 		{codeDuplicateKey, SeverityError, "a key appears twice in the same mapping"},
-		{codeUnknownField, SeverityError, "a field is not part of the topology schema"},
+		{codeUnknownField, SeverityError, "the file has an unknown field"},
 		{codeWrongType, SeverityError, "a value has the wrong type for its field"},
 		{codeMissingAPIVersion, SeverityError, "apiVersion is missing"},
 		{codeUnknownAPIVersion, SeverityError, "this version of quorate does not support the apiVersion"},
-		{codeMissingKind, SeverityError, "kind is missing"},
-		{codeUnknownKind, SeverityError, "kind is not Topology"},
+		{codeMissingKind, SeverityError, "the field \"kind\" is missing"},
+		{codeUnknownKind, SeverityError, "the field \"kind\" is not set to \"Topology\""},
 	}
 }
 
 func profileCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeUnknownValue, SeverityError, "a value is not one of the field's allowed values"},
-		{codeNotSupportedYet, SeverityError, "a value is valid but not supported yet; quorate rejects it instead of ignoring it"},
+		{codeNotSupportedYet, SeverityError, "a field has a value that this version of quorate does not support yet"},
 		{codeNotForProfile, SeverityError, "a field is not supported by the selected profile"},
 		{codeMissingProfile, SeverityError, "spec.profile is missing"},
 		{codeUnknownProfile, SeverityError, "spec.profile is not the name of a built-in profile"},
-		{codeMissingBase, SeverityError, "spec.base points to a directory that does not exist, or is not set although profile " +
-			"\"generic\" requires it"},
+		{codeMissingBase, SeverityError, "the directory in spec.base does not exist, or spec.base is missing. Profile \"generic\" " +
+			"requires spec.base"},
 		{codeInvalidBase, SeverityError, "spec.base is not a relative path to a local directory"},
 		{CodeOverlay, SeverityError, "a kustomize overlay cannot be rendered or built from the profile or from spec.base"},
 		{
-			codeInvalidComponent, SeverityError, "a components entry is not a kustomize component under the topology file's directory, " +
-				"or is listed twice",
+			codeInvalidComponent, SeverityError, "an entry in \"components\" is listed twice, or is not a kustomize component under the " +
+				"topology file's directory",
 		},
-		{codeInvalidPatch, SeverityError, "a patches entry is not a valid kustomize patch, points to a missing file, or changes nothing"},
+		{codeInvalidPatch, SeverityError, "an entry in \"patches\" is not a valid kustomize patch, points to a missing file, or changes " +
+			"nothing"},
 		{CodeNoDataVolume, SeverityWarning, "a StatefulSet in your own manifests has no persistent volume, so a replica loses its data " +
 			"when its pod is recreated"},
 		{CodeSharedNodes, SeverityWarning, "several replicas of a StatefulSet in your own manifests can be scheduled on the same node " +
 			"and fail together"},
-		{codeTLSRequired, SeverityError, "tls.mode is required when a database profile is used with your own manifests (spec.base)"},
+		{codeTLSRequired, SeverityError, "tls.mode is missing. It is required when you use your own manifests (spec.base) with a " +
+			"database profile"},
 		{CodeDocumentsIgnored, SeverityWarning, "a component or patch file is in UTF-16, so only its first YAML document is read"},
 		{CodeTrustedNotCA, SeverityWarning, "a certificate in tls.alsoTrust is not a CA certificate"},
 		{CodeTrustedExpired, SeverityWarning, "a certificate in tls.alsoTrust has expired"},
 		{CodeTrustedNotYetValid, SeverityWarning, "a certificate in tls.alsoTrust is not valid yet"},
-		{codeInvalidPeer, SeverityError, "a networkPolicy entry is neither a valid selection of pods in the same cluster nor a CIDR range"},
+		{codeInvalidPeer, SeverityError, "a networkPolicy entry is invalid. It must either select pods (by namespace or labels) or " +
+			"specify a CIDR range"},
 	}
 }

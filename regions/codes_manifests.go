@@ -24,16 +24,19 @@ func manifestCodes() []CodeDoc {
 	return []CodeDoc{
 		{CodeDataNotOnPVC, SeverityWarning, "a data, WAL or store directory of the database is not on a PVC"},
 		{CodeDestructiveFlag, SeverityWarning, "the database is started with a one-off flag that destroys data or membership"},
-		{CodeUnsafeFlag, SeverityWarning, "the database's command line has a flag that can cause data loss, or might pass a destructive " +
-			"flag"},
-		{CodeFlagAndVariable, SeverityWarning, "a setting is given both as a flag and as an environment variable, so the database exits"},
+		{CodeUnsafeFlag, SeverityWarning, "the database's command line has a flag that can cause data loss, or an argument that might " +
+			"turn into such a flag"},
+		{CodeFlagAndVariable, SeverityWarning, "a setting is given both as a flag and as an environment variable, which makes the " +
+			"database exit at startup"},
 		{CodeInvalidArgument, SeverityWarning, "the database cannot parse one of its arguments"},
 		{CodeStorageOverridden, SeverityWarning, "a patch or component overrides storage.size or storage.className"},
 		{CodePlacementWeakened, SeverityWarning, "a patch or component removes pod anti-affinity or zone spread, or excludes a zone"},
 		{CodeUnknownManifestField, SeverityWarning, "a manifest has an unknown or misplaced field"},
 		{CodeDuplicateEntry, SeverityWarning, "a manifest lists an environment variable, volume, mount or port twice"},
 		{CodeInvalidEnum, SeverityWarning, "a field of a manifest has a value that Kubernetes does not define"},
-		{CodePatchTargetsSidecar, SeverityWarning, "a JSON patch addresses a container by index and changes a sidecar, not the database"},
-		{CodeUndefinedVariable, SeverityWarning, "a $(VAR) reference precedes the variable's definition, or the variable is not defined"},
+		{CodePatchTargetsSidecar, SeverityWarning, "a JSON patch selects a container by index, and that index is a sidecar instead of " +
+			"the database container"},
+		{CodeUndefinedVariable, SeverityWarning, "a $(VAR) reference uses an environment variable that is undefined, or is only defined " +
+			"later in the list"},
 	}
 }

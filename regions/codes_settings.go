@@ -15,53 +15,52 @@ func settingCodes() []CodeDoc {
 		{codeNameTooLong, SeverityError, "a StatefulSet, pod or replica name is longer than Kubernetes or DNS allows"},
 		{codeInvalidNamespace, SeverityError, "a namespace name is not a DNS label"},
 		{codeReservedNamespace, SeverityError, "a namespace name starts with kube-, which is reserved for Kubernetes system namespaces"},
-		{codeMissingImage, SeverityError, "a required image is missing: spec.image, or an image of the in-cluster DNS server"},
+		{codeMissingImage, SeverityError, "spec.image or an image of the in-cluster DNS server is missing"},
 		{codeInvalidImage, SeverityError, "a value is not a valid image reference"},
 		{codeImageNotPinned, SeverityWarning, "an image has no tag or uses the tag \"latest\", so the version that runs depends on when " +
 			"the image is pulled"},
 		{codeMissingStorageSize, SeverityError, "storage.size is missing, and the profile requires it"},
-		{codeMissingStorageClass, SeverityError, "storage.className is missing; the profile requires it because the default " +
+		{codeMissingStorageClass, SeverityError, "storage.className is missing. It must be set explicitly, because the default " +
 			"StorageClass can change or differ between clusters"},
 		{codeInvalidPriorityClass, SeverityError, "priorityClassName is not a valid PriorityClass name"},
 		{codeInvalidStorageClass, SeverityError, "storage.className is not a valid StorageClass name"},
 		{codeInvalidQuantity, SeverityError, "a value is not a positive Kubernetes quantity, or has an implausible unit, such as 512m " +
 			"(half a byte) of memory"},
-		{CodeFractionalSize, SeverityWarning, "a volume size or dataQuota is not a whole number of bytes, such as 1.6Ti; a plan that " +
-			"introduces it is refused"},
+		{CodeFractionalSize, SeverityWarning, "a volume size or dataQuota works out to a fractional number of bytes, as 1.6Ti does. A " +
+			"plan that sets such a value is refused"},
 		{codeQuotaOverVolume, SeverityError, "dataQuota is larger than the volume size in at least one cluster"},
-		{codeQuotaFillsVolume, SeverityWarning, "when the data reaches dataQuota, the volume has no space left for the database's other " +
-			"files"},
+		{codeQuotaFillsVolume, SeverityWarning, "the volumes are too small to hold both dataQuota and the database's other files"},
 		{codeLargeQuota, SeverityWarning, "dataQuota is larger than the maximum that the database vendor recommends"},
-		{codeMissingRequests, SeverityWarning, "the database has no cpu request or no memory request, so that resource is not reserved " +
-			"for it"},
+		{codeMissingRequests, SeverityWarning, "the database container has no CPU request or no memory request, so it can be starved on " +
+			"a busy node"},
 		{codeRequestsOverLimits, SeverityError, "a resource request is larger than its limit"},
 		{codeMissingDNSZone, SeverityError, "dns.zone is required but missing"},
-		{codeInvalidDNSZone, SeverityError, "dns.zone is not a lower-case DNS name without a trailing dot, or would shadow the DNS " +
-			"names of all Services in a cluster"},
+		{codeInvalidDNSZone, SeverityError, "dns.zone is invalid. It must be a lower-case DNS name without a trailing dot, and must not " +
+			"hide a cluster's Service DNS names"},
 		{codeZoneInClusterNames, SeverityWarning, "dns.zone is inside a cluster domain, for which the cluster's own DNS is authoritative"},
 		{codeInvalidTTL, SeverityError, "dns.ttl is not a whole number of seconds from 1s to 1h"},
-		{codeInvalidPublisher, SeverityError, "a dns.publish entry does not set exactly one publisher (serve or rfc2136), duplicates " +
-			"another entry, or lacks a required field"},
-		{codeInvalidKey, SeverityError, "an rfc2136 TSIG key has a missing or invalid name, or its secret is not read from exactly one " +
-			"valid file or environment variable"},
+		{codeInvalidPublisher, SeverityError, "a dns.publish entry is incomplete or a duplicate. Each entry must set exactly one of " +
+			"\"serve\" and \"rfc2136\""},
+		{codeInvalidKey, SeverityError, "an rfc2136 TSIG key is misconfigured. It needs a valid name, and either a file or an " +
+			"environment variable that holds its secret"},
 		{codeRefusedAlgorithm, SeverityError, "the TSIG algorithm hmac-md5 is insecure and not allowed (RFC 8945 section 6)"},
 		{codeWeakAlgorithm, SeverityWarning, "the TSIG algorithm hmac-sha1 is no longer recommended (RFC 8945 section 6)"},
-		{codePublisherZone, SeverityError, "rfc2136.zone is neither dns.zone nor one of its parent zones"},
-		{codeInvalidReverseZone, SeverityError, "a reverse DNS zone is not under in-addr.arpa or ip6.arpa, is classless, or is listed " +
-			"twice"},
+		{codePublisherZone, SeverityError, "rfc2136.zone must be the same as dns.zone, or a parent zone of dns.zone"},
+		{codeInvalidReverseZone, SeverityError, "a reverse DNS zone is listed twice, is classless (RFC 2317), or does not end in " +
+			"in-addr.arpa or ip6.arpa"},
 		{codeInvalidAddress, SeverityError, "an address is not in host:port format"},
 		{codeInvalidIP, SeverityError, "a dnsServers entry is not an IP address"},
 		{codeDuplicateDNSEntry, SeverityError, "a dnsServers entry is listed twice"},
-		{codeMissingDNSServer, SeverityError, "the in-cluster DNS server is enabled, but a cluster has no dnsServers address for it"},
-		{codeSeveralDNSServers, SeverityError, "the in-cluster DNS server is enabled, and a cluster has two dnsServers addresses of the " +
-			"same IP family"},
+		{codeMissingDNSServer, SeverityError, "a cluster has no dnsServers address, which the in-cluster DNS server requires"},
+		{codeSeveralDNSServers, SeverityError, "a cluster has two dnsServers addresses of the same IP family. The in-cluster DNS server " +
+			"can have only one per family"},
 		{codeMissingPodCIDRs, SeverityError, "a cluster has no podCIDRs, which the in-cluster DNS server and networkPolicy require"},
 		{codeInvalidCIDR, SeverityError, "a value is not a valid CIDR range, such as 10.1.0.0/16"},
-		{codeOverlappingPodCIDRs, SeverityError, "two pod CIDR ranges overlap, which a flat network cannot route"},
+		{codeOverlappingPodCIDRs, SeverityError, "two pod CIDR ranges overlap. Pod IPs must be unique across all clusters"},
 		{codeDNSServerInPodCIDR, SeverityError, "a dnsServers address is in the cluster's pod CIDR range, so it cannot be a Service " +
 			"ClusterIP"},
 		{codeUnknownResource, SeverityError, "a request or limit names a resource that Kubernetes does not define"},
-		{codeInvalidAPIServer, SeverityError, "apiServer is not an https URL with only a host and a port"},
+		{codeInvalidAPIServer, SeverityError, "apiServer is not a URL of the form https://host:port"},
 	}
 }
 
@@ -85,44 +84,51 @@ func layoutCodes() []CodeDoc {
 	return []CodeDoc{
 		{codeNoRegions, SeverityError, "the topology has no regions"},
 		{codeNoClusters, SeverityError, "a region has no clusters"},
-		{codeTwoRegions, SeverityNote, "with two regions, losing either one leaves no majority for the deployment lock"},
+		{codeTwoRegions, SeverityNote, "the topology has only two regions. If either region fails, quorate cannot acquire its lock, " +
+			"which needs a majority of regions"},
 		{codeDuplicateRegion, SeverityError, "two regions have the same name"},
 		{codeDuplicateCluster, SeverityError, "two clusters have the same name"},
 		{codeDuplicateTarget, SeverityError, "two clusters use the same kubeconfig context and namespace"},
-		{codeDuplicateContext, SeverityWarning, "two clusters in a region are different namespaces of the same Kubernetes cluster, so " +
-			"their replicas may share nodes"},
+		{codeDuplicateContext, SeverityWarning, "two \"clusters\" entries in a region point to the same Kubernetes cluster (in " +
+			"different namespaces), so their replicas may share nodes"},
 		{codeContextInTwoRegions, SeverityError, "the same kubeconfig context is used in two regions, so both regions would fail together"},
-		{codeMissingReplicas, SeverityError, "a cluster sets neither replicas nor pools"},
+		{codeMissingReplicas, SeverityError, "a cluster has no replica count: neither \"replicas\" nor \"pools\" is set"},
 		{codeInvalidReplicas, SeverityError, "a replica count is negative or greater than 1000"},
-		{codeReplicasAndPools, SeverityError, "a cluster sets both replicas and pools"},
+		{codeReplicasAndPools, SeverityError, "a cluster sets both \"replicas\" and \"pools\"; only one of these fields is allowed"},
 		{codeNoReplicas, SeverityError, "the topology has no replicas"},
 		{codeTooManyClusters, SeverityError, fmt.Sprintf("the topology has more than %d clusters", maxClusters)},
 		{codeTooManyReplicas, SeverityError, fmt.Sprintf("the topology has more than %d replicas in total", maxTotalReplicas)},
-		{codeInvalidZone, SeverityError, "an availability zone is empty, is not a valid Kubernetes label value, or cannot be used in " +
-			"the name of its StatefulSet"},
+		{codeInvalidZone, SeverityError, "an availability zone name is invalid. It must be a non-empty Kubernetes label value, and " +
+			"valid in a StatefulSet name if each zone has its own StatefulSet"},
 		{codeDuplicateZone, SeverityError, "a cluster lists an availability zone twice"},
-		{codeZoneInTwoRegions, SeverityError, "an availability zone is listed in two regions, although its name shows that it belongs " +
-			"to only one of them"},
+		{codeZoneInTwoRegions, SeverityError, "the same availability zone is listed in two regions. A zone whose name includes a region " +
+			"can only belong to that region"},
 		{codeZonesNotDeclared, SeverityWarning, "a cluster lists no availability zones, so its whole region counts as one zone"},
-		{codeZonesRequired, SeverityError, "a cluster lists no availability zones, but locality.zone requires one StatefulSet per zone"},
+		{codeZonesRequired, SeverityError, "a cluster lists no availability zones. They are required when locality.zone creates one " +
+			"StatefulSet per zone"},
 	}
 }
 
 func promiseCodes() []CodeDoc {
 	return []CodeDoc{
-		{codeModelRequired, SeverityError, "a survival goal is set, but survive.model is not, so fault tolerance cannot be computed"},
-		{codeModelMismatch, SeverityError, "survive.model differs from the profile's model"},
-		{codeInvalidVoters, SeverityError, "survive.voters is less than 1, or is an even number while survive.model is \"ranges\""},
-		{codeVotersMismatch, SeverityError, "survive.voters differs from the number of replicas, although every replica votes when " +
-			"survive.model is \"quorum-group\""},
+		{codeModelRequired, SeverityError, "survive.model is missing. quorate needs this quorum model to check the survival goal"},
+		{codeModelMismatch, SeverityError, "survive.model conflicts with the quorum model that the profile defines"},
+		{codeInvalidVoters, SeverityError, "survive.voters is invalid. It must be at least 1, and must be odd when survive.model is " +
+			"\"ranges\""},
+		{codeVotersMismatch, SeverityError, "survive.voters must equal the total number of replicas when survive.model is " +
+			"\"quorum-group\", because every replica votes"},
 		{codeVotersOverReplicas, SeverityError, "survive.voters exceeds the total number of replicas"},
-		{codeEvenVoters, SeverityWarning, "the quorum group has an even number of members, so the last member adds no fault tolerance"},
-		{codePromiseNotKept, SeverityError, "the layout does not meet the survival goal in survive.failure"},
-		{codeUpdatePromiseNotKept, SeverityError, "the layout does not meet the survival goal in survive.whileUpdating with " +
-			"maxUnavailable replicas down"},
-		{codeMaxUnavailableQuorum, SeverityError, "the database loses quorum with maxUnavailable replicas down"},
+		{codeEvenVoters, SeverityWarning, "the database has an even number of voters, which tolerates no more failures than one voter " +
+			"fewer"},
+		{codePromiseNotKept, SeverityError, "the replicas are too few or too concentrated to tolerate the failure that survive.failure " +
+			"specifies"},
+		{codeUpdatePromiseNotKept, SeverityError, "during an update (with maxUnavailable replicas down), the database would not " +
+			"tolerate the failure that survive.whileUpdating specifies"},
+		{codeMaxUnavailableQuorum, SeverityError, "rollout.maxUnavailable is too high: the database loses quorum with that many " +
+			"replicas down"},
 		{codeUpdatesStopService, SeverityWarning, "the database loses quorum when one replica restarts, so every update would be refused"},
-		{codePromiseComputed, SeverityNote, "a survival goal is not set, so quorate computed it from the layout"},
+		{codePromiseComputed, SeverityNote, "survive.failure or survive.whileUpdating is not set, so it defaults to the largest failure " +
+			"that the replica layout tolerates"},
 		{codeNothingPromised, SeverityNote, "survive.model is not set, so no survival goal is enforced"},
 	}
 }

@@ -52,7 +52,8 @@ func (c workloadCheck) dataQuota() {
 	}
 	c.wholeBytes(dataQuotaPath, s.DataQuota)
 	if Bytes(s.DataQuota) > Bytes(rules.Suggested) {
-		c.warnf(dataQuotaPath, codeLargeQuota, "first test how long a replica takes to start and to resync with that much data",
+		c.warnf(dataQuotaPath, codeLargeQuota, "before you use this quota, test how long a replica takes to start and to resync with "+
+			"that much data",
 			"dataQuota %s exceeds the maximum of %s that %s recommends", s.DataQuota, rules.Suggested, s.Profile)
 	}
 	c.quotaFits(rules)

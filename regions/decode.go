@@ -173,7 +173,7 @@ func (d *decoder) wrongType(n *yaml.Node, path, want string) {
 	case n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode:
 		hint = "{{ … }} is a template expression" + fillIn
 	case n.Kind != yaml.ScalarNode && strings.HasSuffix(path, ".patch"):
-		hint = "use patch: |- with the same lines indented below it: kustomize expects the patch as a string"
+		hint = "write `patch: |-` and indent the patch below it, because kustomize expects the patch as a string"
 	case n.Kind == yaml.ScalarNode && isDuration(path):
 		hint = DurationHint(n.Value)
 	case n.Kind == yaml.ScalarNode && want == "a string" && numberAs(path) == "number":

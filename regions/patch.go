@@ -50,7 +50,7 @@ func (p Patch) check(text string) (problem, hint string) {
 			problem, hint = p.manifest(top)
 		default:
 			problem, hint = "the patch is neither a strategic merge patch nor a list of JSON patch operations",
-				"start it with apiVersion: and kind:, or with - op:"
+				"start a strategic merge patch with `apiVersion:` and `kind:`. Start a JSON patch with `- op:`"
 		}
 		if problem != "" {
 			return problem, hint
@@ -67,7 +67,7 @@ func (p Patch) operations(list *yaml.Node) (problem, hint string) {
 	for i, operation := range list.Content {
 		at := valueOf(operation, "path").Value
 		if valueOf(operation, "op").Value == "" || !strings.HasPrefix(at, "/") {
-			return fmt.Sprintf("operation %d of the patch has no op, or no path that starts with /", i+1),
+			return fmt.Sprintf("operation %d of the patch needs both an \"op\" field and a \"path\" field that starts with /", i+1),
 				"use the form - {op: add, path: /spec/template/spec/priorityClassName, value: databases}"
 		}
 	}

@@ -12,8 +12,8 @@ type PodTrial struct {
 // SecurityHint says what to do if the rules of a namespace refuse the deployment's pods.
 func (t *Topology) SecurityHint() string {
 	if t.Spec.Base != "" || t.Spec.PodSecurity != "" {
-		return "give the pods the securityContext that the Pod Security level requires, or use a namespace with a different level"
+		return "set a pod securityContext that meets the namespace's Pod Security level, or use a namespace with a less strict level"
 	}
-	return "set podSecurity: " + PodSecurityRestricted + " in the topology (on OpenShift: " + PodSecurityOpenShift +
-		"), or use a namespace with a different Pod Security level"
+	return "set podSecurity: " + PodSecurityRestricted + " in the topology (on OpenShift: " + PodSecurityOpenShift + "). Alternatively, " +
+		"use a namespace with a less strict Pod Security level"
 }

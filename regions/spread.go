@@ -28,8 +28,8 @@ func (c profileCheck) spread() {
 	case !Spreads(c.t):
 		if own && c.t.RunsListMembers() {
 			c.errorf("spec.membership", codeNotForProfile, "also set spread: "+SpreadEnabled+", or remove spec.membership",
-				"with your own manifests (spec.base), `membership: dynamic` requires `spread: enabled`, because the manifests have a "+
-					"fixed member list")
+				"with your own manifests (spec.base), `membership: dynamic` requires `spread: enabled`. Without it, your manifests "+
+					"define a fixed member list")
 		}
 	case !own:
 		c.errorf(path, codeNotForProfile, "remove spec.spread", "spec.spread (multi-region expansion) is only supported for profile %s "+

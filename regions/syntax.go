@@ -82,7 +82,7 @@ func CheckYAML(text []byte) error {
 // withoutAlias removes the word after a * from a message: it may be a password that needs quotes.
 func withoutAlias(message string) string {
 	return regexp.MustCompile(`unknown anchor '.+' referenced`).ReplaceAllString(message,
-		"unknown alias: quote a string that starts with *, or define the anchor (&)")
+		"unknown alias: YAML reads a value that starts with * as an alias. Quote the value, or define the anchor (&)")
 }
 
 // syntaxHint returns advice for the line on which the parser failed.

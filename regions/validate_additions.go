@@ -47,12 +47,13 @@ func (c additionCheck) patch(at string, p Patch) {
 	}
 	switch {
 	case p.Patch != "" && p.Path != "":
-		c.errorf(at+".path", codeInvalidPatch, "remove one of the two", "a patch must be either inline (patch) or a file (path), not both")
+		c.errorf(at+".path", codeInvalidPatch, "remove one of the two", "the entry sets both \"patch\" (inline) and \"path\" (a file); "+
+			"only one of these fields is allowed")
 	case p.Path != "" || c.written(at+".path"):
 		c.beside(at+".path", p.Path, codeInvalidPatch, "./patches/spot.yaml")
 	case strings.TrimSpace(p.Patch) == "":
-		c.errorf(at, codeInvalidPatch, "set patch: |- with the patch below it, or set path to a patch file",
-			"the entry has neither patch nor path")
+		c.errorf(at, codeInvalidPatch, "for an inline patch, write `patch: |-` with the patch below it. For a patch file, set \"path\"",
+			"the patch entry has neither a \"patch\" nor a \"path\" field")
 	default:
 		if problem, hint := p.Problem(p.Patch); problem != "" {
 			c.errorf(at+".patch", codeInvalidPatch, hint, "%s", problem)

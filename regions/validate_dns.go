@@ -58,7 +58,7 @@ func (c dnsCheck) clusterDomains(zone string) {
 			c.errorf(path, codeInvalidDNSZone, hint, "DNS zone %q would shadow the DNS names of all Services in cluster %s, so they "+
 				"would no longer resolve", shorten(zone), shorten(cl.Name))
 		case zone == domain, strings.HasSuffix(zone, "."+domain):
-			c.warnf(path, codeZoneInClusterNames, hint, "DNS zone %q is inside %s, for which the DNS of cluster %s is authoritative",
+			c.warnf(path, codeZoneInClusterNames, hint, "DNS zone %q is inside %s, which is served by the cluster DNS of %s",
 				shorten(zone), domain, shorten(cl.Name))
 		}
 		told[domain] = true
@@ -68,14 +68,14 @@ func (c dnsCheck) clusterDomains(zone string) {
 func (c dnsCheck) publisher(path string, p Publisher) {
 	switch {
 	case p.Serve != nil && p.RFC2136 != nil:
-		c.errorf(path, codeInvalidPublisher, "put serve and rfc2136 in separate list entries",
-			"%s has two publishers (serve and rfc2136); an entry can have only one", path)
+		c.errorf(path, codeInvalidPublisher, "put \"serve\" and \"rfc2136\" in separate list entries",
+			"%s sets both \"serve\" and \"rfc2136\"; an entry can have only one", path)
 	case p.Serve == nil && p.RFC2136 == nil:
-		c.errorf(path, codeInvalidPublisher, "add serve or rfc2136, such as - serve: {listen: \"0.0.0.0:53\"}",
+		c.errorf(path, codeInvalidPublisher, "add \"serve\" or \"rfc2136\", such as - serve: {listen: \"0.0.0.0:53\"}",
 			"%s does not specify how to publish the DNS records", path)
 	case p.Serve != nil && p.Serve.Listen == "" && p.Serve.InCluster == nil && !c.written(path+".serve.listen"):
-		c.errorf(path+".serve", codeInvalidPublisher, "set listen: host:port, inCluster: {image: …, forwarder: …}, or both",
-			"%s.serve requires listen or inCluster", path)
+		c.errorf(path+".serve", codeInvalidPublisher, "set `listen: host:port`, `inCluster: {image: …, forwarder: …}`, or both",
+			"%s.serve requires the field \"listen\" or \"inCluster\"", path)
 	case p.RFC2136 != nil:
 		updateCheck(c).check(path+".rfc2136", *p.RFC2136)
 	case p.Serve.Listen != "" || c.written(path+".serve.listen"):

@@ -26,8 +26,10 @@ func (c layoutCheck) check() {
 	c.kubernetesClusters()
 	zoneCheck(c).check()
 	if len(regions) == 2 && !c.has(codeNoClusters) {
-		c.notef("spec.regions", codeTwoRegions, "add a third region, or use `quorate apply --exclude-region REGION` during a region outage",
-			"the deployment lock needs a majority of regions, and with two regions, losing either one leaves no majority")
+		c.notef("spec.regions", codeTwoRegions, "add a third region. If you keep two regions, run `quorate apply --exclude-region "+
+			"REGION` during a region outage",
+			"the topology has only two regions. If either region fails, quorate cannot acquire the deployment lock, which needs a "+
+				"majority of regions")
 	}
 }
 
@@ -35,11 +37,11 @@ func (c layoutCheck) replicas(cl Cluster, _ Region, path string) {
 	hasReplicas, hasPools := c.written(path+".replicas"), c.written(path+".pools")
 	switch {
 	case hasReplicas && hasPools:
-		c.errorf(path+".pools", codeReplicasAndPools, "keep the pools field if spec.base has several StatefulSets; otherwise keep the "+
-			"replicas field",
-			"cluster %q sets both replicas and pools; only one of them is allowed", shorten(cl.Name))
+		c.errorf(path+".pools", codeReplicasAndPools, "if spec.base has several StatefulSets, remove \"replicas\". Otherwise, remove "+
+			"\"pools\"",
+			"cluster %q sets both \"replicas\" and \"pools\"; only one of these fields is allowed", shorten(cl.Name))
 	case !hasReplicas && (!hasPools || len(cl.Pools) == 0):
-		c.errorf(path+".replicas", codeMissingReplicas, "set replicas for this cluster",
+		c.errorf(path+".replicas", codeMissingReplicas, "set the field \"replicas\" for this cluster",
 			"cluster %q has no replica count", shorten(cl.Name))
 	}
 	if hasReplicas {
@@ -69,7 +71,7 @@ func (c layoutCheck) totalReplicas() {
 	})
 	switch {
 	case total == 0:
-		c.errorf("spec.regions", codeNoReplicas, "set replicas to 1 or more in at least one cluster", "the topology has no replicas")
+		c.errorf("spec.regions", codeNoReplicas, "set \"replicas\" to 1 or more in at least one cluster", "the topology has no replicas")
 	case total > maxTotalReplicas:
 		c.errorf("spec.regions", codeTooManyReplicas, "check the replica counts",
 			"the topology has %d replicas in total; at most %d are allowed", total, maxTotalReplicas)

@@ -82,8 +82,8 @@ func (c nameServerCheck) addresses(path string, cl Cluster) {
 		}
 		four := addr.Unmap().Is4()
 		if other := families[four]; other != "" {
-			c.errorf(item(path+".dnsServers", i), codeSeveralDNSServers, "list one address per IP family: they are the ClusterIPs of a "+
-				"single Service",
+			c.errorf(item(path+".dnsServers", i), codeSeveralDNSServers, "list at most one IPv4 and one IPv6 address, because they "+
+				"become the ClusterIPs of a single Service",
 				"%s and %s belong to the same IP family", other, server)
 		}
 		families[four] = server

@@ -48,7 +48,7 @@ func (c nameCheck) deployment() {
 			"%q is not a valid deployment name", shorten(name))
 	case len(name) > maxStatefulSetName:
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
-			"%q has %d characters; a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
+			"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
 	}
 	if !c.written("spec.namespace") && strings.HasPrefix(name, "kube-") {
 		c.errorf("metadata.name", codeReservedNamespace, "choose a different metadata.name, or set spec.namespace",
@@ -113,7 +113,7 @@ func (c nameCheck) clusters() {
 // name servers, _<port>._tcp for SRV.
 func (c nameCheck) zoneLabel(path, value, kind string) {
 	if value == "" {
-		c.errorf(path, codeMissingName, "set the name field", "the %s has no name", kind)
+		c.errorf(path, codeMissingName, "set the field \"name\"", "the %s has no name", kind)
 		return
 	}
 	for _, prefix := range []string{"join-", "ns", "_"} {
@@ -132,7 +132,7 @@ func (c nameCheck) pools(cl Cluster, _ Region, path string) {
 		at := field(path+".pools", name)
 		if c.label(at, name, codeInvalidName) && len(name) > maxStatefulSetName {
 			c.errorf(at, codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
-				"%q has %d characters; a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
+				"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
 		}
 	}
 	if c.t.Spec.DNS.Zone == "" {

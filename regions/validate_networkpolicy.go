@@ -41,10 +41,10 @@ func (c policyCheck) peers(path string, peers []Peer) {
 		at := item(path, i)
 		switch {
 		case p.Namespace == "" && len(p.Labels) == 0 && p.CIDR == "":
-			c.errorf(at, codeInvalidPeer, "set namespace, labels or cidr", "%s is empty", at)
+			c.errorf(at, codeInvalidPeer, "set \"namespace\", \"labels\" or \"cidr\"", "%s is empty", at)
 		case p.CIDR != "" && (p.Namespace != "" || len(p.Labels) > 0):
-			c.errorf(at, codeInvalidPeer, "use two separate entries", "%s combines cidr with namespace or labels; an entry selects "+
-				"either IP addresses or pods", at)
+			c.errorf(at, codeInvalidPeer, "use two separate entries", "%s combines \"cidr\" with \"namespace\" or \"labels\". An entry "+
+				"must select either IP addresses or pods", at)
 		}
 		if p.Namespace != "" {
 			c.label(at+".namespace", p.Namespace, codeInvalidNamespace)

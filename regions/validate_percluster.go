@@ -31,7 +31,7 @@ func (c clusterWorkloadCheck) check() {
 func (c clusterWorkloadCheck) ownManifests(path string) {
 	for _, name := range []string{".storage", ".resources"} {
 		if c.written(path + name) {
-			c.errorf(path+name, codeNotForProfile, "use a patch for this cluster instead (patches)",
+			c.errorf(path+name, codeNotForProfile, "add a patch to this cluster's \"patches\" field instead",
 				"%s cannot be used with spec.base: your own manifests define this setting", path+name)
 		}
 	}

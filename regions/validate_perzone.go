@@ -19,15 +19,15 @@ func (c zoneSetCheck) check() {
 			whose = "profile \"" + profileGeneric + "\""
 		}
 		c.errorf("spec.locality.zone", codeNotSupportedYet, "set locality.zone: none. To control placement, pin each StatefulSet in "+
-			"spec.base to an availability zone and list it in the cluster's pools field",
+			"spec.base to an availability zone. Then list the StatefulSets in the cluster's \"pools\" field",
 			"%s uses your own StatefulSets, which quorate cannot split by availability zone", whose)
 		return
 	}
 	c.eachCluster(func(cl Cluster, _ Region, path string) {
 		if len(cl.Zones) == 0 && !c.isBroken(path+".zones") {
-			c.errorf(path+".zones", codeZonesRequired, "set zones to the values of the node label topology.kubernetes.io/zone",
-				"cluster %q lists no availability zones, but `locality.zone: %s` creates one StatefulSet per zone", shorten(cl.Name),
-				zoneBySet)
+			c.errorf(path+".zones", codeZonesRequired, "set \"zones\" to the values of the node label topology.kubernetes.io/zone",
+				"cluster %q lists no availability zones. They are required with `locality.zone: %s`, which creates one StatefulSet per "+
+					"zone", shorten(cl.Name), zoneBySet)
 		}
 		for i, zone := range cl.Zones {
 			c.setName(item(path+".zones", i), zone)
@@ -42,13 +42,13 @@ func (c zoneSetCheck) setName(path, zone string) {
 	name := c.t.zonePool(zone)
 	switch {
 	case len(validation.IsDNS1123Label(zone)) > 0:
-		c.errorf(path, codeInvalidZone, "use only lower-case letters, digits and hyphens (RFC 1123), or set locality.zone to "+
-			"\"podLabel\" (Kubernetes 1.35 or newer) or \"none\"",
-			"availability zone %q cannot be used in a StatefulSet name, and `locality.zone: %s` names each StatefulSet after its zone",
-			shorten(zone), zoneBySet)
+		c.errorf(path, codeInvalidZone, "use only lower-case letters, digits and hyphens (RFC 1123). If you cannot rename the zone, set "+
+			"locality.zone to \"podLabel\" (Kubernetes 1.35 or newer) or \"none\"",
+			"availability zone %q cannot be used in a StatefulSet name. With `locality.zone: %s`, each StatefulSet is named after its "+
+				"zone", shorten(zone), zoneBySet)
 	case len(name) > maxStatefulSetName:
 		c.errorf(path, codeNameTooLong, fmt.Sprintf("shorten metadata.name to at most %d characters", maxStatefulSetName-len(zone)-1),
-			"the StatefulSet for availability zone %q would be named %q, which has %d characters; with more than %d it cannot create "+
-				"pods", zone, shorten(name), len(name), maxStatefulSetName)
+			"the StatefulSet for availability zone %q would be named %q, which has %d characters; at most %d are allowed", zone,
+			shorten(name), len(name), maxStatefulSetName)
 	}
 }

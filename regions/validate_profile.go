@@ -62,16 +62,17 @@ func (c profileCheck) builtInManifests() {
 	s := c.t.Spec
 	if s.Base != "" {
 		c.errorf("spec.base", codeNotSupportedYet, "remove spec.base, or set profile: generic",
-			"profile %s does not support your own manifests (spec.base) yet", s.Profile)
+			"profile \"%s\" does not support your own manifests (spec.base) yet", s.Profile)
 	}
 	if s.Container != "" {
 		c.errorf("spec.container", codeNotForProfile, "remove spec.container; the field only applies to profile \"generic\"",
-			"profile %s already defines the database container", s.Profile)
+			"spec.container cannot be set, because profile \"%s\" already defines the database container", s.Profile)
 	}
 	c.eachCluster(func(cl Cluster, _ Region, path string) {
 		if c.written(path + ".pools") {
-			c.errorf(path+".pools", codeNotForProfile, "set the cluster's replicas field instead",
-				"profile \"%s\" does not support the pools field, which is for your own manifests with several StatefulSets", s.Profile)
+			c.errorf(path+".pools", codeNotForProfile, "set the cluster's \"replicas\" field instead",
+				"profile \"%s\" does not support the \"pools\" field. That field is only for your own manifests with several "+
+					"StatefulSets", s.Profile)
 		}
 	})
 }
@@ -119,8 +120,8 @@ func (c profileCheck) profileOverBase() {
 		}
 	}
 	if s.TLS.Mode == "" {
-		c.errorf("spec.tls.mode", codeTLSRequired, "set tls: {mode: secret} if your manifests provide the database's certificates, "+
-			"otherwise tls: {mode: disabled}",
+		c.errorf("spec.tls.mode", codeTLSRequired, "if your manifests provide the database's certificates, set tls: {mode: secret}. "+
+			"Otherwise, set tls: {mode: disabled}",
 			"tls.mode is required with spec.base, because quorate needs to know whether to connect to %s with TLS", s.Profile)
 	}
 }

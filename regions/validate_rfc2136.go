@@ -22,7 +22,7 @@ type updateCheck struct{ checker }
 
 func (c updateCheck) check(path string, p RFC2136Publisher) {
 	if p.Server == "" && !c.written(path+".server") {
-		c.errorf(path, codeInvalidPublisher, "set server to the host:port of the primary DNS server, such as \"10.0.0.53:53\"",
+		c.errorf(path, codeInvalidPublisher, "set \"server\" to the host:port of the primary DNS server, such as \"10.0.0.53:53\"",
 			"%s does not specify the DNS server to update", path)
 	} else {
 		c.address(path+".server", p.Server)
@@ -88,7 +88,7 @@ func (c updateCheck) key(path, prefix, name, file, env string) {
 	if name == "" {
 		c.errorf(at+"Name", codeInvalidKey, "set "+prefix+"Name to the name of the TSIG key on the DNS server", "%sName is missing", prefix)
 	} else if !regexp.MustCompile(patternKeyName).MatchString(name) || len(name) > maxDNSName || longLabel(strings.TrimSuffix(name, ".")) {
-		c.errorf(at+"Name", codeInvalidKey, "use the name of the TSIG key on the DNS server, such as quorate.",
+		c.errorf(at+"Name", codeInvalidKey, "use the name of the TSIG key on the DNS server, such as \"quorate.\"",
 			"%q is not a valid TSIG key name", shorten(name))
 	}
 	switch {
@@ -115,8 +115,8 @@ func (c updateCheck) reverseZones(path string, zones []string) {
 			c.errorf(item(path, i), codeInvalidReverseZone,
 				"if your DNS server hosts the reverse zone of the whole /24, use that zone, such as 2.0.192.in-addr.arpa. Otherwise, "+
 					"remove this entry and ask the zone's owner to add the PTR records",
-				"%q is a classless reverse zone (RFC 2317), which is not supported: quorate writes PTR records to the zone of the whole "+
-					"/24", shorten(zone))
+				"%q is a classless reverse zone (RFC 2317), which is not supported. quorate can only write PTR records to the zone of a "+
+					"whole /24", shorten(zone))
 		case !isReverseZone(zone):
 			c.errorf(item(path, i), codeInvalidReverseZone, "use a reverse zone that your DNS server hosts, such as 1.10.in-addr.arpa "+
 				"for 10.1.0.0/16", "%q is not a reverse DNS zone", shorten(zone))

@@ -49,7 +49,7 @@ func (c rolloutCheck) window(at string, w Window) {
 		c.oneOf(item(at+".days", i), day, weekdays())
 	}
 	if _, err := time.Parse(clockForm, w.From); w.From == endOfDay {
-		c.errorf(at+".from", codeInvalidWindow, "set from: \"00:00\", and list the following day in the days field",
+		c.errorf(at+".from", codeInvalidWindow, "set `from: \"00:00\"`, and list the following day in the \"days\" field",
 			"a maintenance window cannot start at %s", endOfDay)
 	} else if err != nil {
 		c.errorf(at+".from", codeInvalidWindow, "use HH:MM, such as 22:00", "%q is not a valid time of day", shorten(w.From))
@@ -82,7 +82,8 @@ func (c rolloutCheck) backup(r Rollout) {
 	if len(r.BackupCommand) == 0 && c.t.database().Hooks.Backup == nil {
 		c.errorf("spec.rollout.requireBackup", codeNotForProfile, "set rollout.backupCommand to a command that prints when the latest "+
 			"backup finished",
-			"profile %s cannot query the database for its latest backup", shorten(c.t.Spec.Profile))
+			"rollout.backupCommand is required, because profile \"%s\" cannot query the database for its latest backup",
+			shorten(c.t.Spec.Profile))
 	}
 }
 
@@ -90,7 +91,7 @@ func (c rolloutCheck) finalizeAfter(after string) {
 	c.duration("spec.rollout.finalizeAfter", after, 0)
 	if c.t.database().Upgrade.Finalization == nil {
 		c.errorf("spec.rollout.finalizeAfter", codeNotForProfile, "remove finalizeAfter",
-			"profile %s does not support deferring the finalization of an upgrade", shorten(c.t.Spec.Profile))
+			"profile \"%s\" does not support deferring the finalization of an upgrade", shorten(c.t.Spec.Profile))
 	}
 }
 

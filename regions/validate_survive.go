@@ -62,7 +62,7 @@ func (c survivalCheck) noModel() {
 		if slices.Contains(Failures(), *p.promise) {
 			c.errorf(p.path, codeModelRequired, "if all replicas vote in one group, set survive.model: quorum-group. Otherwise, set "+
 				"this field to \"none\"",
-				"%s is \"%s\", but fault tolerance cannot be computed without survive.model", p.path, *p.promise)
+				"survive.model is missing. %s is \"%s\", and quorate needs a quorum model to check that survival goal", p.path, *p.promise)
 		}
 		if *p.promise == "" {
 			*p.promise = FailureNone
@@ -134,7 +134,7 @@ func (c survivalCheck) undeclaredZones() {
 	}
 	c.eachCluster(func(cl Cluster, r Region, path string) {
 		if len(cl.Zones) == 0 && members[r.Name] > 1 {
-			c.warnf(path+".zones", codeZonesNotDeclared, "set zones to the availability zones of the cluster's nodes",
+			c.warnf(path+".zones", codeZonesNotDeclared, "set \"zones\" to the availability zones of the cluster's nodes",
 				"cluster %q lists no availability zones, so quorate assumes that all replicas in region %s are in one zone",
 				shorten(cl.Name), shorten(r.Name))
 		}
@@ -204,7 +204,7 @@ func (c survivalCheck) computePromise(total int) {
 	s.Voters = voters(s.Failure)
 	c.notef("spec.survive.failure", codePromiseComputed, "set the field explicitly, so that a later layout change cannot silently lower "+
 		"the survival goal",
-		"survive.failure is not set and defaults to \"%s\", with %s", s.Failure, counted(s.Voters, "voter"))
+		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, counted(s.Voters, "voter"))
 }
 
 // RepairFor returns the beginning of the hint that names the smallest change by which a layout could promise to survive a failure.

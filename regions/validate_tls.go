@@ -11,9 +11,10 @@ import (
 func (c checker) security() {
 	switch mode := c.t.Spec.TLS.Mode; {
 	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.database().Certificates.Optional && !Spreads(c.t):
-		c.errorf("spec.tls.mode", codeNotSupportedYet, "first apply the topology with tls.mode: "+tlsDisabled+" and spread: "+SpreadEnabled,
-			"with your own manifests (spec.base), `tls.mode: %s` requires `spread: enabled`, which gives the replicas DNS names in "+
-				"spec.dns.zone", mode)
+		c.errorf("spec.tls.mode", codeNotSupportedYet, "first apply the topology with `tls.mode: "+tlsDisabled+"` and `spread: "+
+			SpreadEnabled+"`. Enable TLS afterwards",
+			"with your own manifests (spec.base), `tls.mode: %s` requires `spread: enabled`. That setting gives the replicas the DNS "+
+				"names in spec.dns.zone that the certificates are issued for", mode)
 	case mode != "":
 		c.supported("spec.tls.mode", mode, tlsModes(), c.t.securityBuilt()...)
 	}
@@ -69,8 +70,8 @@ func (c ownTLSCheck) files() {
 	switch {
 	case tls.Files == nil:
 	case tls.Mode != TLSSecret || c.t.Spec.Base == "" || len(c.t.database().Running.TLS.Client) == 0:
-		c.errorf(path, codeNotForProfile, "remove tls.files", "tls.files only applies to `tls.mode: %s` with your own manifests "+
-			"(spec.base), and only to databases with configurable certificate file names", TLSSecret)
+		c.errorf(path, codeNotForProfile, "remove tls.files", "tls.files cannot be used here. It requires `tls.mode: %s`, your own "+
+			"manifests (spec.base), and a database with configurable certificate file names", TLSSecret)
 	case tls.Directory != "":
 		c.errorf(path, codeNotForProfile, "remove tls.directory", "tls.directory has no effect when tls.files is set, because tls.files "+
 			"contains absolute paths")

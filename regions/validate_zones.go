@@ -41,7 +41,7 @@ func (c zoneCheck) ownRegion(path, zone, region string, listedIn []string) {
 	for _, other := range listedIn {
 		if other != region && other != "" && strings.HasPrefix(zone, other) && !strings.HasPrefix(zone, region) {
 			c.errorf(path, codeZoneInTwoRegions, "list only the availability zones of this region's nodes",
-				"availability zone %q belongs to region %q, which also lists it", zone, shorten(other))
+				"availability zone %q is listed in two regions, but belongs to region %q", zone, shorten(other))
 			return
 		}
 	}

@@ -23,8 +23,8 @@ type WayBack struct {
 	Worked bool
 }
 
-var errNoWayBack = errors.New("there is nothing to roll back to: the run history has no earlier successful run with different " +
-	"StatefulSets or replica counts")
+var errNoWayBack = errors.New("there is nothing to roll back to: no earlier successful run in the history used different StatefulSets " +
+	"or replica counts")
 
 // FindWayBack looks through the records for the run whose topology is to be restored: the named one, or the latest one that
 // succeeded with other StatefulSets or numbers of replicas than the last run wants. After a rollback it finds the same run again,
@@ -63,7 +63,7 @@ func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBac
 func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
 		if r.Doubt != "" && r.Topology != "" && r.worked() && r.Sets != last.Sets {
-			return fmt.Errorf("the rollback target would be run %s, but %s", InLine(r.ID), r.Doubt)
+			return fmt.Errorf("cannot confirm the rollback target: it would be run %s, but %s", InLine(r.ID), r.Doubt)
 		}
 	}
 	return errNoWayBack

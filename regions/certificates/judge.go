@@ -141,8 +141,8 @@ func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
 	if !missing {
 		return untrustedIssuer
 	}
-	return IncompleteChain + ": the certificate of issuer " + issuer + " is missing (if it is an intermediate CA, append it to the " +
-		"certificate file; if it is a root CA, add it to the trusted CAs)"
+	return IncompleteChain + ": the certificate of issuer " + issuer + " is missing. If the issuer is an intermediate CA, append its " +
+		"certificate to the certificate file. If the issuer is a root CA, add it to the trusted CAs"
 }
 
 // outOfTime says which certificate of a leaf's chain is not valid now.

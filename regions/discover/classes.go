@@ -80,8 +80,8 @@ func (b classes) faster(c Class) string {
 	if why == "" {
 		return ""
 	}
-	return fmt.Sprintf("StorageClass %s is slow for a database: %s. Create a StorageClass with %s, and set it in the topology before "+
-		"the first apply: existing volumes keep their StorageClass.", c.Name, why, faster)
+	return fmt.Sprintf("StorageClass %s is slow for a database: %s. Create a StorageClass with %s, and set it in the topology. Do this "+
+		"before the first apply, because existing volumes keep their StorageClass.", c.Name, why, faster)
 }
 
 // ownClass is the StorageClass of one cluster, and why: its default unless that is slow, else one that waits for the pod's node; empty

@@ -35,8 +35,8 @@ func (b *builder) chooseLocality() {
 	case old == nil:
 		b.locality = locality{byNone, fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, byPodLabel)}
 	default:
-		reason := fmt.Sprintf("Cluster %s runs %s, but Kubernetes only copies a node's zone label to its pods in %s and newer "+
-			"(KEP-4742), so ", old.Cluster, cmp.Or(old.Version, "an unknown version"), regions.ZoneCopyVersion)
+		reason := fmt.Sprintf("Cluster %s runs %s. Kubernetes only copies a node's zone label to its pods in %s and newer (KEP-4742), "+
+			"so ", old.Cluster, cmp.Or(old.Version, "an unknown version"), regions.ZoneCopyVersion)
 		b.locality = b.withoutLabel(unlabelledCluster, unlabelled)
 		b.locality.why = reason + b.locality.why
 	}
@@ -64,8 +64,9 @@ func (b *builder) withoutLabel(unlabelledCluster *Found, unlabelled string) loca
 		return locality{byNone, unknowing + fmt.Sprintf("One StatefulSet per zone (%s) is not possible: %s.", bySet, message)}
 	}
 	return locality{
-		bySet, "each availability zone gets its own StatefulSet, and new replicas are added to the zones round-robin. Pod names include " +
-			"the zone, so decide before the first apply: afterwards you cannot change this setting or remove a zone from a cluster.",
+		bySet, "each availability zone gets its own StatefulSet. New replicas are added to the zones round-robin. Decide on this " +
+			"setting before the first apply. Pod names include the zone, so you cannot later change the setting or remove a zone from a " +
+			"cluster.",
 	}
 }
 

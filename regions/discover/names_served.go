@@ -34,10 +34,11 @@ func (b *builder) dns(w *page) {
 			"sandbox.")
 		w.linef("    publish:\n      - serve: {listen: \"127.0.0.1:5300\"}")
 	default:
-		w.comment(4, "Set up a DNS server for this zone before the first apply. Either run `quorate dns serve` where all pods can reach "+
-			"it, and list its address:")
+		w.comment(4, "Set up a DNS server for this zone before the first apply. Option 1: run `quorate dns serve` where all pods can "+
+			"reach it, and list its address:")
 		w.linef("    # authorities: [\"10.0.0.53:53\"]")
-		w.comment(4, "or run a DNS server in every cluster; each cluster then also needs dnsServers and podCIDRs:")
+		w.comment(4, "Option 2: run a DNS server in every cluster. Each cluster then also needs the fields \"dnsServers\" and "+
+			"\"podCIDRs\":")
 		w.linef("    # publish:\n    #   - serve:\n    #       inCluster: {image: \"REGISTRY/quorate:TAG\", forwarder: " +
 			"\"REGISTRY/coredns:TAG\", forwarderLimits: enabled}")
 	}
@@ -46,8 +47,8 @@ func (b *builder) dns(w *page) {
 // inCluster writes the name server inside the clusters, and how its images get where the clusters look for them.
 func (b *builder) inCluster(w *page) {
 	own, forwarder := b.images()
-	w.comment(4, "A DNS server in every cluster serves this zone. Push its two images before the first apply: quorate (built from its "+
-		"repository, at least as new as the version that runs apply) and CoreDNS.")
+	w.comment(4, "A DNS server in every cluster serves this zone. Before the first apply, push its two images: quorate and CoreDNS. "+
+		"Build the quorate image from the quorate repository; it must be at least as new as the CLI that runs apply.")
 	for _, command := range b.pushes() {
 		w.linef("    #   %s", command)
 	}

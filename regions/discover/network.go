@@ -139,11 +139,11 @@ func (b *builder) nameServerWhy(f Found, n *network) string {
 	case len(ranges) == 0:
 		return missing + "no address at the low end of " + few(services.Ranges) + " is free. Choose another address that no Service uses."
 	case services.NotListed:
-		return fmt.Sprintf("The ClusterIP for the in-cluster DNS server. You lack permission to list Services, so check that it is "+
-			"free: kubectl get services -A | grep -wF %s", n.nameServer[0])
+		return fmt.Sprintf("The ClusterIP for the in-cluster DNS server. quorate had no permission to list Services. Check that this "+
+			"address is free: kubectl get services -A | grep -wF %s", n.nameServer[0])
 	case services.Assumed:
-		return "The ClusterIP for the in-cluster DNS server: a free address near the API server's ClusterIP, because the Service CIDR " +
-			"is unknown."
+		return "The ClusterIP for the in-cluster DNS server. The Service CIDR is unknown, so a free address near the API server's " +
+			"ClusterIP was chosen."
 	}
 	return fmt.Sprintf("The ClusterIP for the in-cluster DNS server: a free address in the part of the Service CIDR (%s) that "+
 		"Kubernetes allocates last.", few(ranges))

@@ -128,8 +128,8 @@ func (b *builder) addRemarks() {
 			}
 		}
 		for _, name := range sortedKeys(others) {
-			f.remarks = append(f.remarks, fmt.Sprintf("Region label %s is set on %d of the nodes, but the whole cluster is counted as "+
-				"region %s.", name, others[name], f.Region))
+			f.remarks = append(f.remarks, fmt.Sprintf("The whole cluster is counted as region %s. Note that a different region label "+
+				"(%s) is set on %d of the nodes.", f.Region, name, others[name]))
 		}
 		for _, c := range b.collisions {
 			if c.a == f.Cluster || c.b == f.Cluster {

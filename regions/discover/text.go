@@ -67,7 +67,8 @@ func (b *builder) text(p promise) []byte {
 		scalar(b.choices.Name), scalar(b.choices.Profile))
 	b.workload(w)
 	b.promises(w, p)
-	w.comment(2, "Removing replicas or clusters requires --allow-removal CLUSTER, which protects against applying an outdated file.")
+	w.comment(2, "Protects against applying an outdated file: removing replicas or clusters requires `quorate apply --allow-removal "+
+		"CLUSTER`.")
 	w.linef("  scaleInProtection: %s", regions.ScaleInProtectionEnabled)
 	b.dns(w)
 	w.comment(2, "Regions are updated in this order: fewest replicas first, then by name, to limit the impact of a bad change. Ideally, "+
@@ -166,8 +167,8 @@ func (b *builder) security(w *page) {
 	w.comment(2, "cert-manager issues the TLS certificates for the replicas and their clients. Choose the mode before the first apply: "+
 		"later changes are restricted.")
 	w.linef("  tls:\n    mode: cert-manager\n    issuer: {name: %s, kind: ClusterIssuer}", scalar(b.choices.Issuer))
-	w.comment(4, "quorate distributes renewed certificates only once all replicas trust the issuing CA. This requires running `quorate "+
-		"certs renew` every week; `quorate certs schedule` prints a CronJob for that.")
+	w.comment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. You must run `quorate certs "+
+		"renew` every week. To generate a CronJob for that, run `quorate certs schedule`.")
 	w.linef("    handOn: enabled")
 }
 

@@ -105,7 +105,7 @@ func (e *editor) change(c Change) error {
 	case value == nil && c.Pool == "":
 		return e.insert(cluster, c.After)
 	case value == nil:
-		return fmt.Errorf("line %d does not list this pool", holder.Line)
+		return fmt.Errorf("this pool is not listed on line %d", holder.Line)
 	case value.Kind == yaml.ScalarNode && value.ShortTag() == "!!int" && decoded(value) == strconv.Itoa(c.After):
 		return nil
 	}
@@ -155,8 +155,8 @@ func (e *editor) splice(start, end int, expected, text string) error {
 }
 
 func (e *editor) shared(n *yaml.Node) error {
-	return fmt.Errorf("line %d defines a YAML anchor (&%s), so editing it would also change its aliases: replace each alias with its "+
-		"value first", n.Line, n.Anchor)
+	return fmt.Errorf("line %d defines a YAML anchor (&%s), so editing it would also change its aliases. First replace each alias with "+
+		"its value", n.Line, n.Anchor)
 }
 
 // spliced are the bytes with every splice made.

@@ -68,8 +68,8 @@ func value(mapping *yaml.Node, key string) *yaml.Node {
 func (e *editor) own(n *yaml.Node) error {
 	switch {
 	case n.Kind == yaml.AliasNode:
-		return fmt.Errorf("line %d is a YAML alias (*%s), so editing it would also change other parts of the file: replace each alias "+
-			"with its value first", n.Line, n.Value)
+		return fmt.Errorf("line %d is a YAML alias (*%s), so editing it would also change other parts of the file. First replace each "+
+			"alias with its value", n.Line, n.Value)
 	case n.Anchor != "" && e.aliased[n]:
 		return e.shared(n)
 	}
@@ -80,7 +80,7 @@ func (e *editor) own(n *yaml.Node) error {
 func (e *editor) field(mapping *yaml.Node, key string) (name, found *yaml.Node, err error) {
 	name, found, err = e.pair(mapping, key)
 	if err == nil && found == nil {
-		err = fmt.Errorf("line %d has no field %s", mapping.Line, key)
+		err = fmt.Errorf("line %d has no field \"%s\"", mapping.Line, key)
 	}
 	if err == nil {
 		err = e.own(found)

@@ -33,7 +33,7 @@ func sayList(f Facts) (what, next string) {
 	if f.List.Missing {
 		return f.List.What, "run `quorate apply` to recreate the ConfigMap"
 	}
-	return f.List.What, "run `quorate apply` to close the member list"
+	return f.List.What, "run `quorate apply` to disable bootstrapping and joining in the member list"
 }
 
 func sayCorrupt(f Facts) (what, next string) {

@@ -151,7 +151,7 @@ func (f Facts) reasons() string {
 	if len(out) > 0 {
 		return strings.Join(out, ", and ")
 	}
-	text := "all replicas are ready, but they span too few failure domains"
+	text := "all replicas are ready, but they are spread over too few nodes, zones or regions"
 	if f.Rule != "" {
 		text += " (based on " + f.Rule + ")"
 	}
@@ -211,7 +211,7 @@ func (f Facts) remedy() string {
 	case f.leftVolumes():
 		return f.Volumes.Next
 	case f.WayBack:
-		return "run `quorate rollback` to revert the failed run, or fix the cause and " + f.Left.next()
+		return "run `quorate rollback` to revert the failed run. To continue instead, fix the cause and " + f.Left.next()
 	case f.Left != nil:
 		return "fix the cause, then " + f.Left.next()
 	case len(f.Down) == 1 && f.Down[0].Hangs:

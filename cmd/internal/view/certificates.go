@@ -132,7 +132,8 @@ func missedCertificates(t *regions.Topology, states []regions.ClusterState) *Cer
 		if certs := s.Certificates; certs != nil && (len(certs.Chains) > 0 || planner.Certified(t, s)) && certs.Unmounted != "" {
 			_, ends := certificates.Soonest([]regions.ClusterState{s})
 			return &CertificateStatus{
-				Cluster: s.Cluster, Expires: ends.UTC(), Problem: certs.Unmounted, advice: "run `quorate apply` before a replica restarts",
+				Cluster: s.Cluster, Expires: ends.UTC(), Problem: certs.Unmounted, advice: "run `quorate apply` now, before any replica " +
+					"restarts",
 			}
 		}
 	}

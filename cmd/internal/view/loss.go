@@ -41,7 +41,7 @@ func (l *Loss) End(plan *planner.Plan, o fleet.Outcome) {
 	}
 	text := "Simulated the loss of " + o.Loss.Title() + " " + moment(plan, o) + ". " + Service(o)
 	if o.Stuck == "" {
-		text += fmt.Sprintf(" Fully recovered %s after the failure (a delay of %s)", Briefly(o.Whole), Briefly(o.Late))
+		text += fmt.Sprintf(" Fully recovered %s after the failure (%s later than without the failure)", Briefly(o.Whole), Briefly(o.Late))
 		if o.Runs > 0 {
 			text += fmt.Sprintf(", with %s of the same command", count(o.Runs, "re-run", "re-runs"))
 		}

@@ -91,7 +91,7 @@ func (p statusPage) lockDetails() []string {
 		}
 		line := "the lock is held by " + regions.InLine(l.Holder)
 		if l.Expired {
-			line = "the lock has expired, so its holder has probably crashed: " + regions.InLine(l.Holder)
+			line = "the lock has expired, so its holder has probably crashed. The lock was held by " + regions.InLine(l.Holder)
 		}
 		if !slices.Contains(out, line) {
 			out = append(out, line)
@@ -115,8 +115,8 @@ func (p statusPage) deploymentDetails() []string {
 		out = append(out, "run "+regions.InLine(p.WayOut.Failed)+" failed; revert it with `quorate rollback`")
 	}
 	if p.Pause != nil && p.State != condition.Paused {
-		out = append(out, fmt.Sprintf("%s paused all runs at %s UTC; no run disrupts a replica until you run `quorate resume`",
-			regions.InLine(p.Pause.By), tableTime(p.Pause.At)))
+		out = append(out, fmt.Sprintf("%s paused all runs at %s UTC. No replica is restarted, added or removed until you run `quorate "+
+			"resume`", regions.InLine(p.Pause.By), tableTime(p.Pause.At)))
 	}
 	if p.State != condition.Certificates {
 		out = append(out, p.Certificates.line(p.Time))
@@ -130,6 +130,6 @@ func (u UpgradeStatus) line() string {
 	if u.Until.IsZero() {
 		return text + ". To resume and finalize the upgrade, run `quorate apply`"
 	}
-	return text + ". It becomes permanent when you run `quorate finalize`, or with the first `quorate apply` after " +
-		tableTime(u.Until) + " UTC"
+	return text + ". To make the upgrade permanent, run `quorate finalize`. Otherwise, the first `quorate apply` after " +
+		tableTime(u.Until) + " UTC finalizes it"
 }

@@ -31,7 +31,7 @@ func diskText(f fullness.Figure) string {
 	if f.Claim != "" {
 		name, whose = "PVC "+f.ID.Cluster+"/"+regions.InLine(f.Claim), "the kubelet"
 	}
-	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; no other volume is fuller)", name, f.Percent, amount(f.Used),
+	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; the highest usage of all volumes)", name, f.Percent, amount(f.Used),
 		amount(f.Of), whose)
 }
 
@@ -89,7 +89,7 @@ func (g gauge) quota() condition.Advice {
 	case r.Way.Needs == fullness.NeedsRoom || len(r.Way.Defragment) == 0:
 		out.Next = raise
 	default:
-		out.Next = "defragment the members with the commands below, or " + raise
+		out.Next = "defragment the members with the commands below. Alternatively, " + raise
 	}
 	return out
 }
@@ -177,8 +177,7 @@ func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 	style.text(w, "  "+map[fullness.Need]string{
 		fullness.NeedsRoom:       "Defragmentation alone will not free enough space: most of the quota holds live data.",
 		fullness.NeedsDefragment: "Defragmentation will free enough space.",
-		fullness.MayNeedRoom: "Defragmentation may free enough space. If you have already compacted the history, try " +
-			"defragmentation first.",
+		fullness.MayNeedRoom:     "Defragmentation may free enough space. Try it first if you have already compacted the key history.",
 	}[way.Needs], 2)
 	raise := "Either increase " + way.Field + " (keep it below " + limit + "). The update restarts one member at a time"
 	if way.Disarm != "" {
@@ -195,8 +194,8 @@ func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 		way.Defragment...)
 	if way.LivenessSeconds > 0 {
 		style.text(w, fmt.Sprintf("  If defragmentation takes longer than about %s, the liveness probe restarts the member. This aborts "+
-			"the defragmentation without data loss. In that case, increase livenessProbe.failureThreshold and the quota in one `quorate "+
-			"apply`, then defragment again.", time.Duration(way.LivenessSeconds)*time.Second), 2)
+			"the defragmentation without data loss. If that happens, increase both livenessProbe.failureThreshold and the quota. Run "+
+			"`quorate apply` once for both changes, then defragment again.", time.Duration(way.LivenessSeconds)*time.Second), 2)
 	}
 	step("Finally, disarm the alarm to allow writes again:", way.Disarm)
 }

@@ -86,8 +86,8 @@ func (s roster) listTrouble(c ClusterStatus) string {
 		return "the member list in " + c.Name + " still allows bootstrapping, so replicas with empty volumes would bootstrap a second " +
 			"database"
 	case c.MemberList == listOpen && !joins:
-		return "the member list in " + c.Name + " still allows new members to join, so a replica with an empty volume could start under " +
-			"a previous member's identity"
+		return "the member list in " + c.Name + " still allows new members to join. A replica that loses its data could restart as its " +
+			"old member with an empty volume"
 	}
 	return ""
 }
@@ -169,7 +169,7 @@ func (s roster) help(r Replacement) string {
 	case r.Needs != "":
 		return "set `" + r.Needs + "` in the topology, then run `" + r.Command + "`"
 	case r.Reason == keepsFailing:
-		return "check `" + s.look(r.ID, true) + "`; if the volume is the cause, run `" + r.Command + "`"
+		return "check `" + s.look(r.ID, true) + "`. If the volume is the cause, run `" + r.Command + "`"
 	}
 	return "run `" + r.Command + "` to replace it with a new member"
 }
@@ -192,7 +192,7 @@ func (s roster) surplus(c ClusterStatus, p PoolStatus) string {
 	text := fmt.Sprintf("StatefulSet %s/%s has %d replicas while the topology specifies %d", c.Name, p.Name, p.Replicas, p.Want)
 	switch {
 	case s.topology.DeclaresMembers():
-		return text + "; to scale down, first set `membership: " + regions.MembershipDynamic + "`"
+		return text + ". To scale down, first set `membership: " + regions.MembershipDynamic + "` in the topology"
 	case !s.Removes || p.byHand:
 		return text + "; run `quorate plan` for details"
 	}
@@ -204,16 +204,15 @@ func leavesText(c ClusterStatus) string {
 	text := fmt.Sprintf("cluster %s (context %s) is no longer in the topology; run `quorate apply` to remove it from the deployment",
 		c.Name, regions.InLine(c.Context))
 	if !c.Reachable {
-		text += ". If the cluster is permanently lost, add --exclude-region " + c.Region
+		text += ". If the cluster is permanently lost, run `quorate apply --exclude-region " + c.Region + "`"
 	}
 	return text
 }
 
 // leftClaim warns of a disk that was given up under its own name.
 func leftClaim(cluster string, k KeptStatus) string {
-	return fmt.Sprintf("PVC %s in %s holds the data of a removed member, which would start again if the StatefulSet were scaled up "+
-		"manually; "+
-		"delete it with `quorate volumes delete %[2]s/%[1]s`", regions.InLine(k.Claim), cluster)
+	return fmt.Sprintf("PVC %s in %s holds the data of a removed member. Scaling up the StatefulSet manually would start that member "+
+		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", regions.InLine(k.Claim), cluster)
 }
 
 // firstLeftClaim warns of the first such disk; empty: there is none.

@@ -79,7 +79,7 @@ func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade, needsRemount bo
 		out.Command, out.stuck = "quorate apply --restart-to-expand", true
 		out.next = "run `" + out.Command + "` to finish the expansion by restarting one replica at a time"
 	case !v.Asked() && remade:
-		out.next = "run `quorate apply` to expand the PVCs that support expansion, and `quorate replace --all` to move the other " +
+		out.next = "run `quorate apply` to expand the PVCs that support expansion. Then run `quorate replace --all` to move the other " +
 			"replicas to new volumes"
 	case !v.Asked():
 		out.next = "run `quorate apply` to expand the PVCs"

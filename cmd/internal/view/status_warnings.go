@@ -57,8 +57,8 @@ func (s *Status) other(f condition.Facts) string {
 		case c.Evacuation != nil && c.Evacuation.Doubt != "":
 			return "the evacuation state of region " + c.Region + " is unclear; run `quorate plan` to see how to resolve it"
 		case c.Lease != nil && c.Lease.Expired:
-			return "the lock in " + c.Name + " has expired, so its holder has probably crashed. Release the lock with `quorate " +
-				"unlock " + regions.InLine(c.Lease.run) + "`, or let the next run take it over"
+			return "the lock in " + c.Name + " has expired, so its holder has probably crashed. The next run takes over the lock " +
+				"automatically. To release the lock now, run `quorate unlock " + regions.InLine(c.Lease.run) + "`"
 		}
 		for _, p := range c.Pools {
 			if text := cmp.Or(poolTrouble(c, p), (roster{s}).surplus(c, p)); text != "" {

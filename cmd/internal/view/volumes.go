@@ -167,12 +167,12 @@ func (v Volume) explanation() string {
 	case v.ClusterRemoved && v.DeleteCommand != "":
 		return "is in a removed cluster. To delete " + volume + " and its data:"
 	case v.State == volumeLeft:
-		return "still has its original PVC name: scaling up the StatefulSet manually would start " + replica + " with the old data."
+		return "still has its original PVC name. If you scale up the StatefulSet manually, " + replica + " starts with the old data."
 	case v.State == volumeInUse:
 		return "is still in use by " + replica + ", and " + volume + " has the reclaim policy Retain. Check `quorate status` for an " +
 			"unfinished operation."
 	case v.State == volumeUnbound && v.ReclaimPolicy == regions.Retain:
-		return "has no PVC, and the original reclaim policy of " + volume + " is Retain: delete the PV and its disk manually."
+		return "has no PVC. Delete " + volume + " and its disk manually, because its original reclaim policy is Retain."
 	case v.State == volumeUnbound:
 		return "has no PVC: the data is in " + volume + "."
 	}

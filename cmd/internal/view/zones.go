@@ -117,7 +117,7 @@ func (d ZonesDocument) lastLine() string {
 	case total != (zonesSummary{}):
 		return fmt.Sprintf("Record sets: %s.", total)
 	case ownership > 0:
-		return fmt.Sprintf("Record sets: no changes. Ownership records: %d to write.", ownership)
+		return fmt.Sprintf("Record sets: no changes. TXT ownership records: %d to write.", ownership)
 	case blocked > 0:
 		return "No changes can be made: " + names + "; see the errors above."
 	}
