@@ -30,7 +30,7 @@ type OvertakenError struct {
 
 // Error names the set, and what was found.
 func (e *OvertakenError) Error() string {
-	return fmt.Sprintf("%s %s %s: the update succeeded, but another client has since changed the DNS record to %s. Re-run the command",
+	return fmt.Sprintf("%s %s %s: another client changed the DNS record to %s right after quorate updated it. Re-run the command",
 		e.Change.Action, e.Change.Name, e.Change.Type, listed(e.Found))
 }
 

@@ -47,7 +47,8 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 		}
 	}
 	if values, ok := z.at(name, TypeNS); ok && name != z.apex {
-		return "the name is delegated to " + values + ": publish to that DNS server, or delete the delegation"
+		return "the name is delegated to another DNS server (" + values + "). Publish to that DNS server, or delete the delegation (NS " +
+			"record)"
 	}
 	return ""
 }
@@ -55,13 +56,13 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 // withoutOwnership is why no ownership record can stand below the name, which it is written together with.
 func (z surroundings) withoutOwnership(name string) string {
 	if values, ok := z.at(name, TypeDNAME); ok {
-		return "a DNAME record redirects all subdomains of the name to " + values + ", so quorate cannot create its ownership TXT " +
-			"record; delete the DNAME record"
+		return "quorate cannot create its ownership TXT record, because a DNAME record redirects all subdomains of the name to " +
+			values + ". Delete the DNAME record"
 	}
 	for _, t := range []Type{TypeCNAME, TypeDNAME, TypeNS} {
 		if values, ok := z.at(OwnerName(name), t); ok {
-			return "the ownership record " + OwnerName(name) + " conflicts with an existing " + string(t) + " record (" + values +
-				"); delete the " + string(t) + " record"
+			return "quorate's ownership TXT record " + OwnerName(name) + " conflicts with an existing " + string(t) + " record (" +
+				values + "). Delete the " + string(t) + " record"
 		}
 	}
 	return ""
@@ -97,7 +98,8 @@ func (z surroundings) above(name string) string {
 		return "a DNAME record redirects all subdomains of " + name + " to " + values + "; delete the DNAME record, or use another DNS zone"
 	}
 	if values, ok := z.at(name, TypeNS); ok && z.apex != "" && name != z.apex {
-		return name + " is delegated to " + values + ": publish to that DNS server, or delete the delegation"
+		return name + " is delegated to another DNS server (" + values + "). Publish to that DNS server, or delete the delegation (NS " +
+			"record)"
 	}
 	return ""
 }

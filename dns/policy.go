@@ -173,7 +173,8 @@ func (e *DeleteCapError) Error() string {
 		after = fmt.Sprintf(", in addition to %d deleted recently", e.Earlier)
 	}
 	return fmt.Sprintf("refusing to delete %d of %d DNS names of cluster %s%s: the limit is %d%%. Check that you are using the correct "+
-		"topology and cluster, then pass --allow-deletes", e.Deleted, e.Total, e.Cluster, after, DeleteCapPercent)
+		"topology and cluster. If the deletion is intended, re-run with --allow-deletes", e.Deleted, e.Total, e.Cluster, after,
+		DeleteCapPercent)
 }
 
 // CheckDeletes refuses changes that delete more than DeleteCapPercent of the names of any

@@ -206,19 +206,20 @@ func (r *reconciler) mayWrite(name string) bool {
 func (r *reconciler) whose(name string) string {
 	set, ok := r.have[setKey{OwnerName(name), TypeTXT}]
 	if !ok {
-		return "the name has DNS records that quorate did not create; delete them, or replace them with --overwrite"
+		return "the name has DNS records that quorate did not create. Delete those records, or re-run with --overwrite to replace them"
 	}
 	owner, quorates := ParseOwnership(set.Values[0])
 	switch {
 	case !quorates || len(set.Values) != 1:
 	case owner.Deployment == r.w.Deployment:
-		return "the name is owned by a different deployment that is also called " + owner.Deployment + "; use another DNS zone, or " +
-			"replace its records with --overwrite"
+		return "the name is owned by a different quorate deployment that is also called " + owner.Deployment + ". Use another DNS zone, " +
+			"or re-run with --overwrite to replace that deployment's DNS records"
 	default:
-		return "the name is owned by deployment " + owner.Deployment + "; use another DNS zone, or replace its records with --overwrite"
+		return "the name is owned by deployment " + owner.Deployment + ". Use another DNS zone, or re-run with --overwrite to replace " +
+			"that deployment's DNS records"
 	}
-	return "the ownership record " + OwnerName(name) + " does not belong to this deployment: " + strings.Join(set.Values,
-		", ") + "; delete it, or replace it with --overwrite"
+	return "the ownership TXT record " + OwnerName(name) + " does not belong to this deployment (value: " + strings.Join(set.Values,
+		", ") + "). Delete the TXT record, or re-run with --overwrite to replace it"
 }
 
 // managed are the sets in the zone that are ours to change, each with the cluster whose truth it is.

@@ -76,8 +76,8 @@ func (r *reconciler) findHidden(zone surroundings) {
 func (r *reconciler) hidden(zone surroundings, name string, before, after existence) string {
 	reverse := r.w.Forward != "" // what a wildcard says there of an address without a replica is right
 	if wildcard, _ := zone.wildcard(name, after); wildcard != "" && !reverse {
-		return "the wildcard record " + wildcard + " would answer queries for this name whenever the name has no DNS record. Delete the " +
-			"wildcard record, or use another DNS zone"
+		return "the wildcard record " + wildcard + " also matches this name, so clients would get a wrong answer whenever quorate has " +
+			"no address to publish. Delete the wildcard record, or use another DNS zone"
 	}
 	wildcard, missing := zone.wildcard(name, before)
 	ours := missing == name || !reverse && Within(missing, r.w.Zone)

@@ -35,7 +35,7 @@ func dataFields() [][]string {
 }
 
 // outsideFile is the message about a file that kustomize refuses to read because of its load restrictions.
-const outsideFile = "is outside the kustomization's directory, so kustomize will not load it: copy the file into that directory"
+const outsideFile = "is outside the kustomization's directory, so kustomize will not load it. Copy the file into that directory"
 
 // checkFiles checks every single file that a kustomization names. Files with objects and patches are converted to UTF-8; data
 // stays as it is.
@@ -70,7 +70,7 @@ func (r *baseReader) checkFile(file, field string, n *yaml.Node, name string) bo
 	}
 	switch {
 	case strings.Contains(name, "://"):
-		r.report(file, n.Line, "%s: %q is a remote resource, which is not supported because its content can change: copy it into "+
+		r.report(file, n.Line, "%s: %q is a remote resource, which is not supported because its content can change. Copy it into "+
 			"spec.base", field, said)
 	case path.IsAbs(name) || !includes(dir, target):
 		r.report(file, n.Line, "%s: %q %s", field, said, outsideFile)

@@ -86,8 +86,8 @@ func (r *baseReader) readDir(dir string, outer around) {
 	file := kustomizationIn(r.tree.files, dir)
 	for _, name := range kustomizationNames() {
 		if other := path.Join(dir, name); other != file && r.tree.files[other] != nil {
-			r.report(other, 1, "this directory also contains %s, but kustomize allows only one kustomization file: remove one of them",
-				path.Base(file))
+			r.report(other, 1, "this directory also contains %s, but kustomize allows only one kustomization file. Remove one of the "+
+				"two files", path.Base(file))
 		}
 	}
 	root := r.kustomization(file)
@@ -162,11 +162,11 @@ func (r *baseReader) notAnEntry(file, field string, entry *yaml.Node) {
 	switch {
 	case odd:
 	case strings.Contains(entry.Value, "://"):
-		why = "is a remote resource, which is not supported because its content can change: copy it into spec.base"
+		why = "is a remote resource, which is not supported because its content can change. Copy it into spec.base"
 	case path.IsAbs(entry.Value):
-		why = "is an absolute path, which kustomize does not allow: use a path relative to this file"
+		why = "is an absolute path, which kustomize does not allow. Use a path relative to this file"
 	case includes(target, dir):
-		why = "contains this kustomization, which would create a cycle: reference a sibling directory instead"
+		why = "is a directory that contains this kustomization, which would create a cycle. Reference a sibling directory instead"
 	case there && isDir && r.tree.isHelmChart(target):
 		why = "is a Helm chart; " + helmAdvice + " instead"
 	case there && isDir:
@@ -174,10 +174,10 @@ func (r *baseReader) notAnEntry(file, field string, entry *yaml.Node) {
 	case there:
 		why = outsideFile
 	case r.tree.leadsOut(target):
-		why = "is outside the allowed directory (the git work tree that contains the topology): copy it into the work tree, or allow it " +
-			"with --also-read"
+		why = "is outside the allowed directory (the git work tree that contains the topology). Copy it into the work tree, or re-run " +
+			"with --also-read DIR"
 	default:
-		why = "does not exist locally; remote resources are not supported and must be copied into spec.base"
+		why = "does not exist locally. Check the path. If it is a remote resource, copy it into spec.base"
 	}
 	r.report(file, entry.Line, "%s: %q %s", field, entry.Value, why)
 }

@@ -103,8 +103,8 @@ func (t *baseTree) read(files fs.FS, below, name string, d fs.DirEntry) error {
 		t.largest, t.largestSize = name, info.Size()
 	}
 	if t.size += info.Size(); t.size > maxBaseBytes {
-		return fmt.Errorf("spec.base exceeds the limit of %d MiB (largest file: %s): use a directory that contains only manifests, or "+
-			"move that file out", maxBaseBytes>>20, t.name(t.largest))
+		return fmt.Errorf("spec.base exceeds the limit of %d MiB (largest file: %s). Move large files that are not manifests out of the "+
+			"directory", maxBaseBytes>>20, t.name(t.largest))
 	}
 	data, err := fs.ReadFile(files, below)
 	if err != nil {
@@ -134,7 +134,7 @@ func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, 
 	}
 	switch {
 	case errors.Is(err, errLeadsOut):
-		return "", nil, fmt.Errorf("is a symlink to %s, which is outside its directory: replace the symlink with a copy of the file", to)
+		return "", nil, fmt.Errorf("is a symlink to %s, which is outside its directory. Replace the symlink with a copy of the file", to)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", nil, fmt.Errorf("is a symlink to %s, which cannot be read: %w", to, err)
 	case err != nil || !info.Mode().IsRegular():

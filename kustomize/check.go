@@ -38,8 +38,8 @@ func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map
 		errs = append(errs, checkNamed(set, objects)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
-		errs = append(errs, fmt.Errorf("StatefulSet %s is not listed in the cluster's pools field in the topology. Add it to pools "+
-			"(with 0 replicas if it should not run in this cluster), or remove it from spec.base", name))
+		errs = append(errs, fmt.Errorf("StatefulSet %s is not listed in the cluster's \"pools\" field in the topology. Add it to "+
+			"\"pools\" (with 0 replicas if it should not run in this cluster), or remove it from spec.base", name))
 	}
 	errs = append(errs, checkJobTTL(objects)...)
 	errs = append(errs, checkAutoscaled(t.Pools(c), objects)...)
@@ -73,20 +73,20 @@ func imageOf(t *regions.Topology, p Profile, c regions.Cluster) wantedImage {
 func checkSet(set map[string]any, pool regions.PoolSize, want wantedImage) []error {
 	var errs []error
 	if n, _ := field(set, "spec", "replicas").(int64); n != int64(pool.Replicas) {
-		errs = append(errs, fmt.Errorf("StatefulSet %s has replicas %v, but the topology specifies %d", pool.Name, field(set, "spec",
+		errs = append(errs, fmt.Errorf("StatefulSet %s has spec.replicas %v, but the topology specifies %d", pool.Name, field(set, "spec",
 			"replicas"), pool.Replicas))
 	}
 	if n := field(set, "spec", "updateStrategy", "rollingUpdate", "partition"); n != nil {
-		errs = append(errs, fmt.Errorf("StatefulSet %s sets a rolling-update partition (%v), but quorate manages that field: remove it "+
-			"from spec.base", pool.Name, n))
+		errs = append(errs, fmt.Errorf("StatefulSet %s sets a rolling-update partition (%v), but quorate manages that field. Remove the "+
+			"field from the manifest in spec.base", pool.Name, n))
 	}
 	if s := field(set, "spec", "updateStrategy", "type"); s == "OnDelete" {
-		errs = append(errs, fmt.Errorf("StatefulSet %s has updateStrategy OnDelete, which ignores the rolling-update partition: use "+
-			"RollingUpdate", pool.Name))
+		errs = append(errs, fmt.Errorf("StatefulSet %s has updateStrategy OnDelete, which ignores the rolling-update partition that "+
+			"quorate uses to update one pod at a time. Use RollingUpdate", pool.Name))
 	}
 	if want.image != "" && !slices.ContainsFunc(containers(set), want.isIn) {
-		errs = append(errs, fmt.Errorf("StatefulSet %s has no container %q with image %s: the base sets the image in a way that the "+
-			"overlay cannot override", pool.Name, want.container, want.image))
+		errs = append(errs, fmt.Errorf("StatefulSet %s has no container %q with image %s after rendering. Check for a patch or an image "+
+			"override in spec.base that conflicts with spec.image", pool.Name, want.container, want.image))
 	}
 	return errs
 }

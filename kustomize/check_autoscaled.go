@@ -32,7 +32,7 @@ func checkAutoscaled(pools []regions.PoolSize, objects []map[string]any) []error
 				"without checking the quorum. Set updatePolicy: {updateMode: \"Off\"} to get recommendations only, or remove the "+
 				"autoscaler from spec.base", o["kind"], nameOf(o), set))
 		default:
-			errs = append(errs, fmt.Errorf("%s %s scales StatefulSet %s and could remove replicas without checking the quorum: remove "+
+			errs = append(errs, fmt.Errorf("%s %s scales StatefulSet %s and could remove replicas without checking the quorum. Remove "+
 				"the autoscaler from spec.base, and set the replica count in the topology", o["kind"], nameOf(o), set))
 		}
 	}

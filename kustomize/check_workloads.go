@@ -66,7 +66,7 @@ func checkSelector(spec, template map[string]any) error {
 		return fmt.Errorf("spec.selector is invalid: %w", err)
 	}
 	if !chosen.Matches(labels.Set(pods.Labels)) {
-		return fmt.Errorf("spec.selector (%s) does not match the pod template labels (%s): change either so that they match", chosen,
+		return fmt.Errorf("spec.selector (%s) does not match the pod template labels (%s). Correct the selector or the labels", chosen,
 			labels.Set(pods.Labels))
 	}
 	return nil

@@ -22,8 +22,8 @@ func (r *besideReader) component(dir string) error {
 		return err
 	}
 	if kind := text(root, "kind"); kind != "Component" {
-		return fmt.Errorf("%s has kind %q, so it is not a kustomize component: set apiVersion: kustomize.config.k8s.io/v1alpha1 and "+
-			"kind: Component", file, kind)
+		return fmt.Errorf("%s has kind %q, so it is not a kustomize component. Set `apiVersion: kustomize.config.k8s.io/v1alpha1` and "+
+			"`kind: Component`", file, kind)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (r *besideReader) kustomization(dir string) error {
 		return fmt.Errorf("%s:%d: %s is not supported; %s instead", file, line, field, helmAdvice)
 	}
 	if remote := remoteFile(root); remote != nil {
-		return fmt.Errorf("%s:%d: %q is a remote resource, which is not supported because its content can change: copy it into the "+
+		return fmt.Errorf("%s:%d: %q is a remote resource, which is not supported because its content can change. Copy it into the "+
 			"topology's directory", file, remote.Line, remote.Value)
 	}
 	for _, field := range []string{"resources", "bases", "components", "generators", "transformers", "validators"} {

@@ -39,7 +39,7 @@ func (c *RemovalChecks) check(place string) []error {
 	errs := slices.Concat(checkDuration(place+".timeout", c.Timeout), checkPattern(place+".blocked", c.Blocked),
 		checkPattern(place+".unsupported", c.Unsupported))
 	if c.DryRun == "" || c.Skip == "" || c.Hint == "" {
-		errs = append(errs, errors.New(place+": the fields dryRun, skip and hint are required"))
+		errs = append(errs, errors.New(place+": the fields \"dryRun\", \"skip\" and \"hint\" are required"))
 	}
 	return errs
 }

@@ -53,7 +53,7 @@ func (h Hook) CommandFor(host string, port int, member string) ([]string, error)
 func (h Handover) check(place string, port int) []error {
 	errs := h.Ask.Hook.check(place+".ask", port)
 	if h.Ask.Member == "" || h.Ask.Leader == "" {
-		errs = append(errs, fmt.Errorf("%s.ask: the fields member and leader are required", place))
+		errs = append(errs, fmt.Errorf("%s.ask: the fields \"member\" and \"leader\" are required", place))
 	}
 	errs = append(errs, h.Move.checkAbout(place+".move", port)...)
 	if !strings.Contains(strings.Join(h.Move.Argv, " "), "{target") {

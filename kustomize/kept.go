@@ -46,8 +46,8 @@ func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after 
 		errs = append(errs, governing.errs...)
 	}
 	if list := memberList(t); list != "" && named(after, "ConfigMap", list) != nil {
-		errs = append(errs, fmt.Errorf("ConfigMap %s is managed by quorate at run time, and applying the overlay would overwrite it: "+
-			"remove it from your manifests", list))
+		errs = append(errs, fmt.Errorf("ConfigMap %s is managed by quorate at run time, and applying the overlay would overwrite it. "+
+			"Remove the ConfigMap from your manifests", list))
 	}
 	return inCluster(c, errs).ErrorOrNil()
 }
@@ -69,8 +69,8 @@ type kept struct {
 }
 
 func (k *kept) changed(what string, before, after any) {
-	k.errs = append(k.errs, fmt.Errorf("%s: a patch or component changes %s from %s to %s, but quorate depends on this setting: remove "+
-		"that change", k.what, what, inWords(before), inWords(after)))
+	k.errs = append(k.errs, fmt.Errorf("%s: a patch or component changes %s from %s to %s. Remove that change, because quorate depends "+
+		"on this setting", k.what, what, inWords(before), inWords(after)))
 }
 
 // inWords returns a value on one line.

@@ -37,7 +37,7 @@ func (t MemberTable) check(place string, port int) []error {
 		errs = append(errs, fmt.Errorf("%s.format: %q is neither %q nor %q", place, t.Format, FormatCSV, FormatJSON))
 	}
 	if t.Member == "" || t.Address == "" {
-		errs = append(errs, errors.New(place+": the fields member and address are required"))
+		errs = append(errs, errors.New(place+": the fields \"member\" and \"address\" are required"))
 	}
 	return errs
 }

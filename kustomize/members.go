@@ -68,7 +68,7 @@ func (a Address) Wanted(host string, port int) string { return expand(a.Value, h
 func (a Address) check(place string, port int) []error {
 	errs := append(a.Ask.check(place+".ask", port), a.Change.checkAbout(place+".change", port)...)
 	if a.Key == "" || a.KeyValue == "" || a.Member == "" || a.Column == "" || a.Value == "" {
-		errs = append(errs, errors.New(place+": the fields key, keyValue, member, column and value are required"))
+		errs = append(errs, errors.New(place+": the fields \"key\", \"keyValue\", \"member\", \"column\" and \"value\" are required"))
 	}
 	return errs
 }

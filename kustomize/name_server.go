@@ -87,7 +87,8 @@ func renderNameServer(files map[string][]byte, dir string, t *regions.Topology, 
 func newNameServerValues(governing map[string]string, t *regions.Topology, c regions.Cluster) (nameServerValues, error) {
 	in := t.NameServerInCluster()
 	if len(c.DNSServers) == 0 || len(c.PodCIDRs) == 0 {
-		return nameServerValues{}, errors.New("dnsServers (the server's address) and podCIDRs (the clients that may query it) are required")
+		return nameServerValues{}, errors.New("the fields \"dnsServers\" (the server's address) and \"podCIDRs\" (the clients that may " +
+			"query it) are required")
 	}
 	canonical, err := regions.Canonical(t.WithAdditions("", nil)) // it serves names, and reads no files
 	if err != nil {
@@ -212,7 +213,7 @@ func governingServices(services map[string]string, t *regions.Topology) ([]strin
 	for _, pool := range slices.Sorted(maps.Keys(pools)) {
 		if services[pool] == "" {
 			all = multierror.Append(all, fmt.Errorf("StatefulSet %s has no governing Service (spec.serviceName), so its pods get no DNS "+
-				"records: add a headless Service to spec.base and set spec.serviceName to its name", pool))
+				"records. Add a headless Service to spec.base, and set spec.serviceName to its name", pool))
 			continue
 		}
 		out = append(out, pool+"="+services[pool])
@@ -237,8 +238,8 @@ func checkServices(t *regions.Topology, objects []map[string]any) []error {
 	for _, pair := range watched {
 		pool, service, _ := strings.Cut(pair, "=")
 		if built, ok := governing[pool]; ok && built != service {
-			errs = append(errs, fmt.Errorf("StatefulSet %s has serviceName %q after patching, but the DNS server would watch Service %q "+
-				"from the manifest in spec.base: set serviceName in the manifest, not in a patch", pool, built, service))
+			errs = append(errs, fmt.Errorf("StatefulSet %s has serviceName %q after patching, but the DNS server would watch the "+
+				"unpatched name, %q. Set serviceName in the manifest in spec.base, not in a patch", pool, built, service))
 		}
 	}
 	return errs

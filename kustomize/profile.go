@@ -223,7 +223,7 @@ func (p Profile) check() error {
 		}
 		all = multierror.Append(all, h.check(place, p.SeedPort)...)
 		if h.Value == "" {
-			all = multierror.Append(all, errors.New(place+": value is missing"))
+			all = multierror.Append(all, errors.New(place+": the field \"value\" is missing"))
 		}
 	}
 	all = multierror.Append(all, p.Shadowing.check("shadowing", p.SeedPort)...)

@@ -82,10 +82,10 @@ func (r *Recovery) check(place string, port int) []error {
 	}
 	invalid := slices.ContainsFunc(r.AddWithQuorumSince, func(version string) bool { return !semver.IsValid(version) })
 	if invalid || !slices.IsSortedFunc(r.AddWithQuorumSince, semver.Compare) {
-		errs = append(errs, errors.New(place+".addWithQuorumSince: must be versions in ascending order"))
+		errs = append(errs, errors.New(place+".addWithQuorumSince: must be a list of versions in ascending order"))
 	}
 	if a := r.Advice; slices.Contains([]string{a.Alarm, a.Remove, a.Disarm, a.Compare}, "") {
-		errs = append(errs, errors.New(place+".advice: the fields alarm, remove, disarm and compare are required"))
+		errs = append(errs, errors.New(place+".advice: the fields \"alarm\", \"remove\", \"disarm\" and \"compare\" are required"))
 	}
 	return errs
 }

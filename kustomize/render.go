@@ -166,12 +166,12 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 	var errs []error
 	s := t.Spec
 	if base != nil || s.Base != "" {
-		errs = append(errs, fmt.Errorf("spec.base: profile %s only supports its built-in manifests. To use your own manifests, set "+
+		errs = append(errs, fmt.Errorf("spec.base: profile \"%s\" only supports its built-in manifests. To use your own manifests, set "+
 			"`spec.profile: generic`", s.Profile))
 	}
 	// Without certificates, a topology that asks for TLS would be rendered to run unencrypted.
 	if s.TLS.Mode != "disabled" && !t.Secure() {
-		errs = append(errs, fmt.Errorf("spec.tls.mode: %q is not supported yet; use \"%s\", or \"disabled\" to run without TLS",
+		errs = append(errs, fmt.Errorf("spec.tls.mode: %q is not supported yet. Use \"%s\" for TLS, or \"disabled\" to run without TLS",
 			s.TLS.Mode, regions.TLSBuiltin))
 	}
 	if z := s.Locality.Zone; z != "podLabel" && z != "none" && !t.SetPerZone() {
@@ -208,13 +208,13 @@ func userBaseProblems(t *regions.Topology, base fs.FS) []error {
 	case base == nil && s.Base != "":
 		errs = append(errs, fmt.Errorf("spec.base: directory %s not found", s.Base))
 	case base == nil:
-		errs = append(errs, fmt.Errorf("spec.base is missing: profile %s has no built-in manifests; set spec.base to your kustomize "+
-			"directory", s.Profile))
+		errs = append(errs, fmt.Errorf("spec.base is missing, and profile \"%s\" has no built-in manifests. Set spec.base to your "+
+			"kustomize directory", s.Profile))
 	}
 	ignored := func(field string, set bool) {
 		if set {
-			errs = append(errs, fmt.Errorf("%s has no effect with profile %s: configure it in your own manifests (spec.base) and remove "+
-				"it from the topology", field, s.Profile))
+			errs = append(errs, fmt.Errorf("%s has no effect with profile \"%s\" and your own manifests. Remove the field from the "+
+				"topology, and configure the setting in the manifests in spec.base", field, s.Profile))
 		}
 	}
 	ignored("spec.storage", s.Storage != regions.Storage{})

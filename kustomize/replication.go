@@ -45,7 +45,7 @@ func (r Replication) check(place string, port int) []error {
 		}
 	}
 	if r.Name == "" || r.Rule == "" || r.Default == "" || len(r.Voters) == 0 || r.Fresh < 1 {
-		errs = append(errs, fmt.Errorf("%s: the fields name, rule, voters, default and fresh are required", place))
+		errs = append(errs, fmt.Errorf("%s: the fields \"name\", \"rule\", \"voters\", \"default\" and \"fresh\" are required", place))
 	}
 	return errs
 }

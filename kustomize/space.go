@@ -52,8 +52,8 @@ func (s Space) check(place string, port int) []error {
 	if slices.Contains([]string{
 		s.Address, s.Size, s.InUse, s.Quota, s.Errors, s.Alarm, s.Revision, w.Alarm, w.Field, w.Delete, w.Compact, w.Defragment, w.Disarm,
 	}, "") {
-		return append(errs, fmt.Errorf("%s: the fields address, size, inUse, quota, errors, alarm, revision and all fields of wayOut "+
-			"are required", place))
+		return append(errs, fmt.Errorf("%s: the fields \"address\", \"size\", \"inUse\", \"quota\", \"errors\", \"alarm\", \"revision\" "+
+			"and all fields of \"wayOut\" are required", place))
 	}
 	return errs
 }

@@ -23,8 +23,8 @@ type Stores struct {
 func (s Stores) check(place string, port int) []error {
 	errs := s.Show.check(place+".show", port)
 	if s.Address == "" || s.Capacity == "" || s.Available == "" || s.Used == "" || s.Busy == "" || !part(s.Full) || !part(s.Busiest) {
-		errs = append(errs, fmt.Errorf("%s: the fields address, capacity, available, used and busy are required. The fields \"full\" "+
-			"and \"busiest\" must be between 0 and 1", place))
+		errs = append(errs, fmt.Errorf("%s: the fields \"address\", \"capacity\", \"available\", \"used\" and \"busy\" are required. "+
+			"The fields \"full\" and \"busiest\" must be between 0 and 1", place))
 	}
 	return errs
 }

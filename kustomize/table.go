@@ -81,8 +81,8 @@ func (w *WhileFull) check(place string, t Table) []error {
 		return []error{fmt.Errorf("%s.says: %w", place, err)}
 	}
 	if w.Column == "" || w.Says == "" || !slices.Contains(slices.Concat(t.True, t.Empty), w.Excuses) {
-		return []error{fmt.Errorf("%s: the fields \"column\" and \"says\" are required, and \"excuses\" must be a column in mustBeTrue "+
-			"or mustBeEmpty", place)}
+		return []error{fmt.Errorf("%s: the fields \"column\" and \"says\" are required. The field \"excuses\" must name a column listed "+
+			"in \"mustBeTrue\" or \"mustBeEmpty\"", place)}
 	}
 	return nil
 }
@@ -113,10 +113,10 @@ func (t Table) check(place string, port int) []error {
 		errs = append(errs, fmt.Errorf("%s.format: %q is neither %q nor %q", place, t.Format, FormatCSV, FormatJSON))
 	}
 	if t.Format == FormatCSV && t.Rows != "" {
-		errs = append(errs, fmt.Errorf("%s.rows is not allowed with format %s", place, FormatCSV))
+		errs = append(errs, fmt.Errorf("%s.rows is not allowed with format \"%s\"", place, FormatCSV))
 	}
 	if t.Name == "" || t.Key == "" || t.KeyValue == "" {
-		errs = append(errs, fmt.Errorf("%s: the fields name, key and keyValue are required", place))
+		errs = append(errs, fmt.Errorf("%s: the fields \"name\", \"key\" and \"keyValue\" are required", place))
 	}
 	if len(t.True)+len(t.Zero)+len(t.Empty)+len(t.Agree)+len(t.Same) == 0 && !t.Exact {
 		errs = append(errs, fmt.Errorf("%s: at least one rule is required (exact, mustBeTrue, mustBeZero, mustBeEmpty, mustAgree, "+

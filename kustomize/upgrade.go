@@ -138,7 +138,7 @@ func (p UpgradePath) check(place string) []error {
 	}
 	if semver.MajorMinor(p.KnownTo) != p.KnownTo || semver.Compare(p.Stops[len(p.Stops)-1], p.KnownTo) > 0 {
 		errs = append(errs, fmt.Errorf("%s.knownTo: %q must be a minor version such as v3.7, and not older than the last entry in "+
-			"stops", place, p.KnownTo))
+			"\"stops\"", place, p.KnownTo))
 	}
 	return errs
 }

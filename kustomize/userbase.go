@@ -73,8 +73,8 @@ func noKustomization(t *baseTree) error {
 	}
 	switch {
 	case len(manifests) == 0 && len(below) > 0:
-		return fmt.Errorf("spec.base has no kustomization.yaml, but these subdirectories do: %s; set spec.base to the directory that "+
-			"you would pass to kubectl kustomize", strings.Join(below, ", "))
+		return fmt.Errorf("spec.base has no kustomization.yaml, but these subdirectories do: %s. Set spec.base to the directory that "+
+			"you would pass to `kubectl kustomize`", strings.Join(below, ", "))
 	case len(manifests) == 0:
 		return errors.New("spec.base contains no kustomization.yaml and no other YAML files: check the path")
 	}
@@ -107,8 +107,8 @@ func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []
 		}
 		v.Pools[i].Searches, v.Pools[i].Options = dns[pool.Name].withNameServer(c.Namespace, c.DNSDomain())
 		if v.MountedAt != "" && slices.Contains(b.volumes[pool.Name], v.Volume) {
-			errs = append(errs, fmt.Errorf("spec.base: StatefulSet %s has a volume named %s, a name that quorate reserves for "+
-				"certificates: rename the volume", pool.Name, v.Volume))
+			errs = append(errs, fmt.Errorf("spec.base: StatefulSet %s has a volume named \"%s\", a name that quorate reserves for "+
+				"certificates. Rename the volume", pool.Name, v.Volume))
 		}
 		if v.Image == "" && !v.Spread {
 			continue
@@ -135,8 +135,8 @@ func chooseContainer(pool, wanted string, containers []string) (string, error) {
 	case len(containers) == 1:
 		return containers[0], nil
 	default:
-		return "", fmt.Errorf("spec.container is missing: StatefulSet %s has the containers %s; set spec.container to the container "+
-			"that spec.image applies to", pool, strings.Join(containers, ", "))
+		return "", fmt.Errorf("spec.container is missing, and StatefulSet %s has several containers (%s). Set spec.container to the "+
+			"container that spec.image applies to", pool, strings.Join(containers, ", "))
 	}
 }
 
@@ -152,10 +152,10 @@ func noSuchPool(c regions.Cluster, pool regions.PoolSize, sets []string) error {
 		there = "the StatefulSets " + strings.Join(sets, ", ")
 	}
 	if len(c.Pools) == 0 && len(sets) > 0 {
-		return fmt.Errorf("the topology's replicas field requires a StatefulSet named %q (metadata.name), but spec.base has %s. Replace "+
-			"replicas with pools: {%s: %d}", pool.Name, there, sets[0], pool.Replicas)
+		return fmt.Errorf("spec.base has no StatefulSet named %q (the topology's metadata.name); it has %s. To use another name, "+
+			"replace the cluster's \"replicas\" field in the topology with `pools: {%s: %d}`", pool.Name, there, sets[0], pool.Replicas)
 	}
-	return fmt.Errorf("the topology lists %q under pools, but no StatefulSet has that name: spec.base has %s", pool.Name, there)
+	return fmt.Errorf("the topology lists %q under \"pools\", but no StatefulSet has that name. spec.base has %s", pool.Name, there)
 }
 
 func isYAML(name string) bool {

@@ -27,12 +27,12 @@ func (e *RcodeError) Error() string {
 
 func (e *RcodeError) mend() string {
 	if e.Unsigned && (e.Rcode == mdns.RcodeNotAuth || e.Rcode == mdns.RcodeRefused) {
-		return fmt.Sprintf("the TSIG signature was not accepted, and no reason was given (PowerDNS never gives one). Check that the "+
-			"key's name, algorithm and secret match the server's. Check that the clocks are within %d seconds", fudge)
+		return fmt.Sprintf("the server rejected the TSIG signature without giving a reason (usual for PowerDNS). Check that the key's "+
+			"name, algorithm and secret match the server's. Check that the local clock is within %d seconds of the server's clock", fudge)
 	}
 	if e.Verb == "transfer" && refusesTransfer(e.Rcode) {
-		return "allow zone transfers (BIND: allow-transfer; Knot DNS: acl with action transfer; PowerDNS: TSIG-ALLOW-AXFR), and check " +
-			"that the server hosts the zone"
+		return "the server does not allow this transfer, or does not host the zone. Check its transfer permissions (BIND: " +
+			"allow-transfer; Knot DNS: acl with action transfer; PowerDNS: TSIG-ALLOW-AXFR)"
 	}
 	if e.Verb != "update" {
 		return e.mendQuery()
@@ -42,19 +42,20 @@ func (e *RcodeError) mend() string {
 		return "the server does not allow updates with this key or from this address, or does not host the zone. Check its update " +
 			"permissions (BIND: update-policy or allow-update; Knot DNS: acl; PowerDNS: TSIG-ALLOW-DNSUPDATE, ALLOW-DNSUPDATE-FROM)"
 	case mdns.RcodeNotAuth:
-		return "the server is not the zone's primary, or does not accept this key for the zone: check the zone, the server and the " +
-			"key's permissions"
+		return "the server is not the zone's primary, or does not accept this key for the zone. Check the zone name, the server address " +
+			"and the key's permissions"
 	case mdns.RcodeNotZone:
 		return "a record name is outside the zone. Check that spec.dns.zone is within the zone configured for the DNS publisher"
 	case mdns.RcodeNotImplemented:
-		return "the server does not support DNS UPDATE: enable it (PowerDNS: dnsupdate=yes), or use the primary server"
+		return "the server does not support DNS UPDATE. Enable dynamic updates (PowerDNS: dnsupdate=yes), or use the primary server"
 	case mdns.RcodeFormatError:
-		return "the server could not parse the message, or a middlebox modified it: check that the server supports DNS UPDATE with TSIG"
+		return "the server could not parse the message, possibly because a firewall or proxy modified it. Check that the server " +
+			"supports DNS UPDATE with TSIG"
 	case mdns.RcodeServerFailure:
-		return "check the server's log: the zone may be frozen, not loaded or not writable, or a record set may exceed the server's " +
-			"limit (BIND: max-records-per-type, default 100)"
+		return "the server could not apply the update; check the server's log. Common causes are a frozen, unloaded or read-only zone, " +
+			"and too many records for one name (BIND: max-records-per-type, default 100)"
 	case mdns.RcodeYXDomain, mdns.RcodeYXRrset, mdns.RcodeNXRrset:
-		return "the zone changed after the plan was made: re-run the command"
+		return "the zone changed after the plan was made. Re-run the command"
 	}
 	return "check the server's log"
 }
@@ -65,11 +66,12 @@ func (e *RcodeError) mendQuery() string {
 		return "the server does not host the zone, or does not allow queries with this key or from this address. Check the zone name in " +
 			"the topology, and the server's query permissions (BIND: allow-query)"
 	case mdns.RcodeNotAuth:
-		return "the server is not the zone's primary, or does not accept this key for the zone: check the zone, the server and the key"
+		return "the server is not the zone's primary, or does not accept this key for the zone. Check the zone name, the server address " +
+			"and the key"
 	case mdns.RcodeNotImplemented, mdns.RcodeFormatError:
-		return "the server could not parse the query: check that this is the zone's primary DNS server"
+		return "the server could not parse the query. Check that this is the zone's primary DNS server"
 	case mdns.RcodeServerFailure:
-		return "check the server's log: the zone may not be loaded"
+		return "the zone may not be loaded. Check the server's log"
 	}
 	return "check the server's log"
 }
@@ -103,8 +105,8 @@ func (e *TSIGError) mend() string {
 		return "BADSIG: the server has a different secret for this key. Copy the secret from the server again"
 	case mdns.RcodeBadKey:
 		if e.Known {
-			return "BADKEY: the server knows this key, but does not authorise it for this operation (Knot DNS: action, " +
-				"update-owner-name and update-type in the zone's acl)"
+			return "BADKEY: the server knows this key, but does not authorise it for this operation. Check the key's permissions (Knot " +
+				"DNS: \"action\", \"update-owner-name\" and \"update-type\" in the zone's acl)"
 		}
 		return "BADKEY: the server has no key with this name and algorithm, or does not authorise the key for this zone. Check that the " +
 			"key name and algorithm match the server's configuration"
@@ -132,7 +134,7 @@ type OutcomeError struct{ Err error }
 
 // Error says so.
 func (e *OutcomeError) Error() string {
-	return fmt.Sprintf("the DNS update may or may not have been applied: %v; read the zone again to check", e.Err)
+	return fmt.Sprintf("the DNS update may or may not have been applied: %v. Check the DNS records on the server", e.Err)
 }
 
 // Unwrap is why no reply came.

@@ -74,7 +74,7 @@ func (h holding) missing(c dns.Change) error {
 		return nil
 	}
 	if ttl := h.sets[setKey{c.Name, c.Type}].TTL; ttl != c.TTL {
-		return fmt.Errorf("%s %s: the server accepted the update (NOERROR), but stored TTL %ds instead of %ds: check whether the server "+
+		return fmt.Errorf("%s %s: the server accepted the update (NOERROR), but stored TTL %ds instead of %ds. Check whether the server "+
 			"limits TTLs", c.Name, c.Type, ttl, c.TTL)
 	}
 	return nil

@@ -56,7 +56,8 @@ func NewKey(name, algorithm, secret string) (Key, error) {
 		return Key{}, errors.New("the TSIG key secret is not valid base64; generate a key with tsig-keygen or keymgr -t")
 	}
 	if strings.ContainsAny(name, "+/=") { // base64 is a domain name, too: a secret in its place must not be shown as one
-		return Key{}, errors.New("the TSIG key name is not a valid domain name (RFC 8945 §4.2); it looks like the secret")
+		return Key{}, errors.New("the TSIG key name is not a valid domain name (RFC 8945 §4.2) and looks like a secret. Check that the " +
+			"name and the secret are not swapped")
 	}
 	return Key{
 		Name: dns.Canonical(name), Algorithm: algorithm, octets: len(raw),

@@ -23,7 +23,8 @@ func (r *keyReader) parsePrivate(file, text string) error {
 	fields := map[string]string{}
 	for _, m := range privateField.FindAllStringSubmatch(text, -1) {
 		if _, twice := fields[m[1]]; twice {
-			return fmt.Errorf("%s:1: a .private file of dnssec-keygen holds one key, but this file has several: use one file per key", file)
+			return fmt.Errorf("%s:1: a dnssec-keygen .private file must contain only one key, but this file has several. Use one file "+
+				"per key", file)
 		}
 		fields[m[1]] = strings.TrimSpace(m[2])
 	}
@@ -32,8 +33,8 @@ func (r *keyReader) parsePrivate(file, text string) error {
 		name = m[1]
 	}
 	if name == "" {
-		return fmt.Errorf("%s:1: a .private file of dnssec-keygen does not contain the key's name: use the .key file, or restore the "+
-			"file name KNAME.+ALGORITHM+ID.private", file)
+		return fmt.Errorf("%s:1: cannot determine the key name, because a dnssec-keygen .private file has it only in the file name. Use "+
+			"the .key file, or restore the original file name (KNAME.+ALGORITHM+ID.private)", file)
 	}
 	number, _, _ := strings.Cut(fields["Algorithm"], " ")
 	return r.addNumbered(file, 1, name, number, fields["Key"])

@@ -85,8 +85,8 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 	if err != nil {
 		return dns.Snapshot{}, err
 	}
-	blind := "DNS zone " + zone + " was read with individual queries instead of a zone transfer, so obsolete records cannot be found or " +
-		"deleted"
+	blind := "DNS zone " + zone + " was read with individual queries instead of a zone transfer, so quorate cannot find or delete " +
+		"obsolete DNS records"
 	for try := 1; ; try++ {
 		found, err := r.read(ctx, names)
 		if err != nil {
@@ -99,13 +99,13 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 		found.add(before) // whoever plans must know where the zone begins, to tell its own NS from a delegation
 		snapshot := dns.Snapshot{Serial: before.Serial, Sets: found.list(), Blind: blind}
 		if r.noAny {
-			snapshot.Blind += "; the server does not support ANY queries, so record types that quorate does not manage are not detected"
+			snapshot.Blind += ". The server does not support ANY queries, so quorate cannot detect conflicting records of other types"
 		}
 		switch {
 		case before.Serial == after.Serial:
 			return snapshot, nil
 		case try == rereadings:
-			snapshot.Blind += "; the zone changed while it was being read"
+			snapshot.Blind += ". The zone changed while it was being read"
 			return snapshot, nil
 		}
 		before = after

@@ -74,8 +74,9 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	}
 	if region := s.topology.RegionOf(c.Name); region != c.Region || w.source.Namespace != c.Namespace ||
 		!maps.Equal(w.source.Services, c.Services) {
-		return fmt.Errorf("the records were saved for namespace %s, region %s and Services %v, but the cluster now has namespace %s, "+
-			"region %s and Services %v", c.Namespace, c.Region, c.Services, w.source.Namespace, region, w.source.Services)
+		return fmt.Errorf("the cluster's configuration has changed since the DNS records were saved. Saved: namespace %s, region %s, "+
+			"Services %v. Current: namespace %s, region %s, Services %v", c.Namespace, c.Region, c.Services, w.source.Namespace, region,
+			w.source.Services)
 	}
 	if err := s.checkAge(kept, c.Known); err != nil {
 		return err

@@ -91,8 +91,8 @@ func (t *transfers) compare(log *slog.Logger, secondary netip.Addr, has uint32) 
 	if !t.ahead.isNews(canonicalAddr(secondary), serialLess(served+aheadBy, has)) {
 		return
 	}
-	log.Warn("secondary DNS server has a higher SOA serial than this server, so it ignores zone updates until this server's serial is "+
-		"higher. If the secondary has no other primary, force a transfer with `rndc retransfer ZONE` or `knotc zone-retransfer ZONE`",
+	log.Warn("secondary DNS server ignores zone updates, because it has a higher SOA serial than this server. If this server is its "+
+		"only primary, run `rndc retransfer ZONE` (BIND) or `knotc zone-retransfer ZONE` (Knot DNS) on the secondary",
 		"secondary", secondary, "has", has, "served", served, "passed", passes(has, t.zone.now()))
 }
 

@@ -44,8 +44,8 @@ func (s *Server) restoreState(ctx context.Context, state State) (after *uint32) 
 			"until that cluster is synced", "error", err)
 	}
 	if _, foreign := errors.AsType[foreignState](err); foreign {
-		s.log.Error("saving is disabled so that the existing saved state is not overwritten. Delete the saved state, or choose another " +
-			"location")
+		s.log.Error("this DNS server will not save its state, to avoid overwriting an existing saved state that it cannot use. Delete " +
+			"the existing state, or choose another location")
 		s.state = nil
 	}
 	return after

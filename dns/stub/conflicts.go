@@ -49,13 +49,13 @@ func (c *corefile) conflicts(where string, e Entry, own *fragment, port string) 
 		more, problems := e.judge(where, c.claims(b, port))
 		notes, err = append(notes, more...), errors.Join(err, errors.Join(problems...))
 		if i := slices.IndexFunc(b.keys, func(k token) bool { return zoneOf(k.text).unknown }); i >= 0 {
-			notes = append(notes, fmt.Sprintf("%s, line %d: cannot determine which DNS zone %s expands to, so it was not checked for "+
-				"conflicts", where, b.keys[i].line, b.keys[i].text))
+			notes = append(notes, fmt.Sprintf("%s, line %d: cannot determine which DNS zone %s expands to. Check manually that this "+
+				"server block does not conflict with the stub entry", where, b.keys[i].line, b.keys[i].text))
 		}
 	}
 	for _, d := range c.imports {
-		notes = append(notes, fmt.Sprintf("%s, line %d: cannot read the files of `import %s`, so they were not checked for conflicts",
-			where, d.line, strings.Join(d.args, " ")))
+		notes = append(notes, fmt.Sprintf("%s, line %d: cannot read the files of `import %s`. Check manually that they do not conflict "+
+			"with the stub entry", where, d.line, strings.Join(d.args, " ")))
 	}
 	return notes, err
 }
@@ -133,7 +133,7 @@ func (e Entry) against(k claim) (why, note string) {
 	for _, name := range names {
 		switch {
 		case k.zone == name:
-			return fmt.Sprintf("%s already handles %s. Remove that configuration first, or keep it and do not add a stub entry", k.by,
+			return fmt.Sprintf("%s already handles %s. To let quorate add its stub entry, remove that configuration first", k.by,
 				bare(name)), ""
 		case dns.Within(k.zone, name):
 			return fmt.Sprintf("%s handles %s, a subdomain of %s, and would take precedence over the stub entry. Remove that "+
@@ -147,8 +147,8 @@ func (e Entry) against(k claim) (why, note string) {
 		return "", fmt.Sprintf("%s serves its own records for %s; the stub entry shadows any records under %s", k.by, bare(k.zone),
 			bare(e.Zone))
 	case k.holds:
-		return fmt.Sprintf("%s serves its own records for %s, and the stub entry would shadow any records under %s. If no such DNS "+
-			"records exist, pass --force", k.by, bare(k.zone), bare(e.Zone)), ""
+		return fmt.Sprintf("%s serves its own records for %s, and the stub entry would shadow any records under %s. If you have no DNS "+
+			"records under that name, re-run with --force", k.by, bare(k.zone), bare(e.Zone)), ""
 	}
 	return "", fmt.Sprintf("%s forwards %s; the stub entry takes precedence for %s", k.by, bare(k.zone), bare(e.Zone))
 }

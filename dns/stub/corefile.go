@@ -227,15 +227,16 @@ func (c *corefile) openEnded(where string) error {
 	for _, b := range c.blocks {
 		if !b.braces {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
-				Line: b.line, Why: "this server block has no braces, so it extends to the end of the file: add braces first",
+				Line: b.line, Why: "this server block has no braces, so it extends to the end of the file and the stub entry cannot " +
+					"follow it. Add braces to the block",
 			})
 		}
 	}
 	for _, d := range c.imports {
 		if brought := c.expand([]directive{d}, 0); len(brought) > 0 && brought[0].name != "import" && !brought[len(brought)-1].nested {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
-				Line: d.line, Why: "the imported snippet starts a server block without braces, which extends to the end of the file: " +
-					"import it inside a block",
+				Line: d.line, Why: "the imported snippet starts a server block without braces, so the stub entry cannot follow it. Move " +
+					"the import inside a server block",
 			})
 		}
 	}

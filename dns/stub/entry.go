@@ -96,8 +96,8 @@ func (in ChainInput) distinct() error {
 	for _, cluster := range slices.Sorted(maps.Keys(in.Servers)) {
 		for _, server := range in.Servers[cluster] {
 			if other, twice := of[server]; twice && other != cluster {
-				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("%s is configured as the DNS server of both %s and %s, so "+
-					"one cluster would receive the other's queries", server, other, cluster)})
+				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("%s is configured as the DNS server of both %s and %s. "+
+					"Each cluster needs its own DNS server address", server, other, cluster)})
 			}
 			of[server] = cluster
 		}

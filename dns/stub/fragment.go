@@ -60,7 +60,7 @@ func (c *corefile) find(deployment string) (*fragment, error) {
 			end = mark
 		default:
 			return nil, &SyntaxError{
-				Line: mark.line, Why: fmt.Sprintf("misplaced quorate:begin or quorate:end marker for deployment %s: manually remove the "+
+				Line: mark.line, Why: fmt.Sprintf("misplaced quorate:begin or quorate:end marker for deployment %s. Manually remove the "+
 					"stub entry and its marker comments", deployment),
 			}
 		}
@@ -70,7 +70,7 @@ func (c *corefile) find(deployment string) (*fragment, error) {
 		return nil, nil
 	case end == nil:
 		return nil, &SyntaxError{
-			Line: begin.line, Why: fmt.Sprintf("the quorate:end marker for deployment %s is missing: manually remove the stub entry, "+
+			Line: begin.line, Why: fmt.Sprintf("the quorate:end marker for deployment %s is missing. Manually remove the stub entry, "+
 				"including this quorate:begin line", deployment),
 		}
 	}

@@ -35,8 +35,8 @@ func (c *corefile) host() (Host, error) {
 			z := zoneOf(key.text)
 			if z.unknown {
 				unknown = &SyntaxError{
-					Line: b.line, Why: "cannot determine whether this server block serves the root zone (`.`). The stub entry must use " +
-						"the same port as the root zone, so replace " + key.text + " with the literal zone name",
+					Line: b.line, Why: "cannot determine whether this server block serves the root zone (`.`), whose port the stub " +
+						"entry must use. Replace " + key.text + " with its literal value",
 				}
 			}
 			if z.name != "." || found && portOf(z.port) != portOf(out.Port) {
@@ -53,8 +53,9 @@ func (c *corefile) host() (Host, error) {
 			out.Bind = append(out.Bind, slices.DeleteFunc(bound, func(a string) bool { return slices.Contains(out.Bind, a) })...)
 			if everywhere && len(out.Bind) > 0 {
 				return out, &SyntaxError{
-					Line: b.line, Why: "one server block for the root zone (`.`) listens on all addresses, but another binds specific " +
-						"addresses. The stub entry cannot match both: set `bind` in both blocks",
+					Line: b.line, Why: "the server blocks for the root zone (`.`) are inconsistent: one has a `bind` directive and " +
+						"another does not. Set `bind` in both blocks, so that quorate can determine the listen addresses for the stub " +
+						"entry",
 				}
 			}
 		}
@@ -72,7 +73,8 @@ func (c *corefile) bound(b block) ([]string, error) {
 		switch {
 		case d.name == "bind" && d.nested:
 			return nil, &SyntaxError{
-				Line: d.line, Why: "this `bind` uses `except`, which the stub entry cannot reproduce: list the addresses explicitly",
+				Line: d.line, Why: "quorate cannot copy a `bind` directive with `except` into the stub entry. List the addresses " +
+					"explicitly in `bind`",
 			}
 		case d.name == "bind":
 			out = append(out, d.args...)

@@ -171,8 +171,8 @@ func (in Input) planStubDomains() (Edit, error) {
 // brackets of an IPv6 address (kubernetes/dns, pkg/dns/config/config.go and pkg/dnsmasq/nanny.go).
 func (in Input) stubValue() (string, error) {
 	if len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0 {
-		return "", errors.New("--chain does not work here, because kube-dns cannot rewrite names: forward the zone to an authoritative " +
-			"DNS server instead")
+		return "", errors.New("--chain does not work here, because kube-dns cannot rewrite names. Omit --chain to forward the zone to " +
+			"an authoritative DNS server")
 	}
 	var addresses []string
 	for _, to := range in.Entry.Domains[0].To {

@@ -35,8 +35,8 @@ func (e Entry) within() []string {
 	for _, d := range e.Domains {
 		for _, to := range d.To {
 			if to.Addr().IsLoopback() {
-				out = append(out, fmt.Sprintf("%s is a loopback address: the cluster DNS would forward queries to its own pod, not to "+
-					"this machine", to))
+				out = append(out, fmt.Sprintf("%s is a loopback address, so the cluster DNS pods would forward queries to themselves. "+
+					"Use an address that pods can reach", to))
 			}
 		}
 	}

@@ -93,8 +93,8 @@ func (f File) With(corefile string) (string, error) {
 	}
 	if !ok {
 		return "", &SyntaxError{
-			Line: f.value.Line, Why: "cannot add the stub entry to this " + CorefileKey + " without changing other content: rewrite the " +
-				"value as a YAML block scalar, `" + CorefileKey + ": |`",
+			Line: f.value.Line, Why: "cannot add the stub entry to this " + CorefileKey + " without changing other parts of the " +
+				"manifest. Rewrite the value as a YAML block scalar (`" + CorefileKey + ": |`)",
 		}
 	}
 	return out, nil

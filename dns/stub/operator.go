@@ -27,8 +27,8 @@ func (in Input) planOperator() (Edit, error) {
 	name := "quorate-" + digest(in.Entry.Deployment)[:6] // a service name of RFC 6335 §5.1 has 15 characters at most
 	edit := Edit{Object: "dns.operator/default", Key: "spec.servers", State: Absent}
 	if chained := len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0; chained && !in.Remove {
-		edit.refuse(Absent, errors.New("--chain does not work here, because the OpenShift DNS operator cannot rewrite names: forward "+
-			"the zone to an authoritative DNS server instead"))
+		edit.refuse(Absent, errors.New("--chain does not work here, because the OpenShift DNS operator cannot rewrite names. Omit "+
+			"--chain to forward the zone to an authoritative DNS server"))
 		return edit, nil
 	}
 	held, err := in.operatorForwards()

@@ -140,8 +140,8 @@ func Detect(coredns Config, labels map[string]string, kubeDNS bool) (Flavour, er
 	case kubeDNS:
 		return KubeDNS, nil
 	}
-	return "", errors.New("found neither ConfigMap coredns with a Corefile nor ConfigMap kube-dns: specify the ConfigMap with " +
-		"--config-map, or the type of cluster DNS with --flavour")
+	return "", errors.New("cannot detect the cluster DNS: found neither ConfigMap coredns with a Corefile nor ConfigMap kube-dns. " +
+		"Specify the ConfigMap with --config-map, or the type of cluster DNS with --flavour")
 }
 
 // customServers is what the Corefile of AKS imports outside of its blocks, as do those of k3s and Gardener.
@@ -188,7 +188,8 @@ func (in Input) others(edit *Edit, main *corefile, h Host) error {
 	if in.Flavour == AKS {
 		where := in.Main.Object + " " + CorefileKey
 		if !imported {
-			return fmt.Errorf("%s does not import %s, so the stub entry would have no effect: omit --flavour", where, customServers)
+			return fmt.Errorf("%s does not import %s, so a stub entry in ConfigMap coredns-custom would have no effect. Re-run without "+
+				"--flavour", where, customServers)
 		}
 		_, err := main.conflicts(where, in.Entry, nil, h.Port)
 		problems = errors.Join(err, main.openEnded(where))

@@ -12,18 +12,18 @@ func (in Input) planResolverRule() Edit {
 	rule := "quorate-" + in.Entry.Deployment
 	edit := Edit{Object: "Route 53 Resolver", Key: "rule " + rule, State: Unseen}
 	if _, hasAddOn := in.Main.Data[CorefileKey]; hasAddOn && in.Around.EKSAutoMode {
-		edit.Notes = append(edit.Notes, "EKS Auto Mode nodes do not read "+in.Main.Object+". If the cluster also has other nodes, add "+
-			"their stub entry with --flavour eks (or --flavour corefile for a self-managed CoreDNS)")
+		edit.Notes = append(edit.Notes, "EKS Auto Mode nodes do not read "+in.Main.Object+". If the cluster also has other nodes, run "+
+			"`quorate dns stub --flavour eks` to get their stub entry. For a self-managed CoreDNS, use `--flavour corefile` instead")
 	}
 	if in.Remove {
 		edit.Existed = true
-		edit.Notes = append(edit.Notes, "remove rule "+rule+": aws route53resolver disassociate-resolver-rule --resolver-rule-id RULE_ID "+
-			"--vpc-id VPC_ID, then aws route53resolver delete-resolver-rule --resolver-rule-id RULE_ID")
+		edit.Notes = append(edit.Notes, "to remove rule "+rule+", first run `aws route53resolver disassociate-resolver-rule "+
+			"--resolver-rule-id RULE_ID --vpc-id VPC_ID`. Then run `aws route53resolver delete-resolver-rule --resolver-rule-id RULE_ID`")
 		return edit
 	}
 	if len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0 {
-		edit.refuse(Unseen, errors.New("--chain does not work here, because Route 53 Resolver cannot rewrite names: forward the zone to "+
-			"a DNS server with --to"))
+		edit.refuse(Unseen, errors.New("--chain does not work here, because Route 53 Resolver cannot rewrite names. Use `quorate dns "+
+			"stub --to ADDRESS` to forward the zone to a DNS server"))
 		return edit
 	}
 	var targets []string
@@ -36,7 +36,7 @@ func (in Input) planResolverRule() Edit {
 	}
 	edit.Exists = true
 	edit.Notes = append(edit.Notes, "Route 53 Resolver sends queries from an outbound endpoint in the VPC and cannot reach a ClusterIP. "+
-		"For an in-cluster DNS server, pass the address of an internal load balancer with --to")
+		"If the DNS server runs in a cluster, expose it with an internal load balancer. Then pass that address to `quorate dns stub --to`")
 	edit.After = fmt.Sprintf("aws route53resolver create-resolver-rule --name %[1]s --creator-request-id %[1]s-$(date +%%s) \\\n"+
 		"    --rule-type FORWARD --domain-name %[2]s --resolver-endpoint-id OUTBOUND_ENDPOINT_ID \\\n"+
 		"    --target-ips %[3]s\n"+

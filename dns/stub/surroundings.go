@@ -77,21 +77,22 @@ func (s Surroundings) notes(f Flavour, e Entry) []string {
 		if s.CloudDNS() {
 			uses = "this cluster uses Cloud DNS, which"
 		}
-		out = append(out, uses+" converts the stub entry into a forwarding zone: "+forwardingNeeds)
+		out = append(out, uses+" converts the stub entry into a forwarding zone. "+forwardingNeeds)
 	}
 	if s.EKSAutoMode && f != Route53 {
-		out = append(out, "pods on EKS Auto Mode nodes do not use this entry; omit --flavour to print a Route 53 Resolver rule instead")
+		out = append(out, "pods on EKS Auto Mode nodes do not use this stub entry. To print a Route 53 Resolver rule for them, run "+
+			"`quorate dns stub` without --flavour")
 	}
 	if s.LocalDNS {
-		out = append(out, "by default, AKS LocalDNS returns a pod's old IP address once more after the pod is rescheduled. To prevent "+
-			"this, add the following to kubeDNSOverrides in the LocalDNS configuration: "+localDNSBlock(e))
+		out = append(out, "by default, AKS LocalDNS can return a pod's old IP address from its cache after the pod is rescheduled. To "+
+			"prevent this, add the following to kubeDNSOverrides in the LocalDNS configuration: "+localDNSBlock(e))
 	}
 	return out
 }
 
 // forwardingNeeds are what a forwarding zone of Cloud DNS takes (cloud.google.com, "Cloud DNS zones overview", forwarding targets).
-const forwardingNeeds = "Cloud DNS sends queries from 35.199.192.0/19, to port 53 only; it can reach an internal load balancer, but not " +
-	"a ClusterIP"
+const forwardingNeeds = "Cloud DNS cannot reach a ClusterIP, so expose an in-cluster DNS server with an internal load balancer. The DNS " +
+	"server must accept queries from 35.199.192.0/19 on port 53"
 
 // localDNSBlock is the server block of LocalDNS for the entry's zone (learn.microsoft.com, "Configure LocalDNS in Azure Kubernetes
 // Service"). Stale answers are given only where CoreDNS does not answer.
@@ -137,12 +138,12 @@ func (in Input) planForwardingZone() (Edit, error) {
 
 func forwardingTargets(e Entry) (string, error) {
 	if len(e.Domains) != 1 || len(e.Domains[0].To) == 0 {
-		return "", errors.New("--chain does not work here, because Cloud DNS cannot rewrite names: forward the zone to an authoritative " +
-			"DNS server instead")
+		return "", errors.New("--chain does not work here, because Cloud DNS cannot rewrite names. Omit --chain to forward the zone to " +
+			"an authoritative DNS server")
 	}
 	if i := slices.IndexFunc(e.Domains[0].To, func(to netip.AddrPort) bool { return to.Port() != dnsPort }); i >= 0 {
-		return "", fmt.Errorf("cannot use DNS server %s, because Cloud DNS only forwards to port %d: expose the server on that port",
-			e.Domains[0].To[i], dnsPort)
+		return "", fmt.Errorf("cannot use DNS server %s, because Cloud DNS only forwards to port %d. Expose the DNS server on that "+
+			"port", e.Domains[0].To[i], dnsPort)
 	}
 	return strings.ReplaceAll(servers(e.Domains[0].To), " ", ","), nil
 }

@@ -26,8 +26,8 @@ func (in Input) planValues() (Edit, error) {
 	if !given {
 		live, known := in.Main.Data[CorefileKey]
 		if !known {
-			return edit, fmt.Errorf("%s contain no %s, and the live Corefile is not available: pass it with --corefile", in.Main.Object,
-				corefileValue)
+			return edit, fmt.Errorf("%s contain no \"%s\" key, so the cluster's current Corefile is needed. Pass it with `quorate dns "+
+				"stub --corefile FILE`", in.Main.Object, corefileValue)
 		}
 		corefile = live
 	}
@@ -38,8 +38,8 @@ func (in Input) planValues() (Edit, error) {
 	}
 	after, err := in.planText(&edit, where, corefile, host)
 	if in.Remove && given && after != corefile {
-		edit.Notes = append(edit.Notes, fmt.Sprintf("the add-on values still contain %s. If you added that key only for the stub entry, "+
-			"remove the key so that the add-on manages the Corefile again", corefileValue))
+		edit.Notes = append(edit.Notes, fmt.Sprintf("the add-on values still contain the key \"%s\". If you added that key only for the "+
+			"stub entry, remove the key so that the add-on manages the Corefile again", corefileValue))
 	}
 	if err != nil || after == corefile && (given || in.Remove || !existed) || edit.Refusal != nil {
 		return edit, err
@@ -58,7 +58,7 @@ func corefileOf(text string) (corefile string, given bool, err error) {
 	value, given := values[corefileValue]
 	corefile, isText := value.(string)
 	if given && !isText {
-		return "", false, fmt.Errorf("%s is not a string", corefileValue)
+		return "", false, fmt.Errorf("the key \"%s\" must be a string", corefileValue)
 	}
 	return corefile, given, nil
 }
@@ -102,7 +102,8 @@ func withCorefile(text, corefile string) (string, error) {
 	delete(after, corefileValue)
 	if got != corefile || len(before)+len(after) > 0 && !reflect.DeepEqual(before, after) ||
 		!slices.Equal(commentsOf(text), commentsOf(out)) {
-		return "", errors.New("cannot set corefile in these values without changing other content: convert the values to JSON")
+		return "", errors.New("cannot set the key \"corefile\" without changing other parts of the add-on values. Convert the values " +
+			"file to JSON")
 	}
 	return out, nil
 }

@@ -42,8 +42,8 @@ func (w *way) adaptBudgets(c *collected) {
 				"drains, set maxUnavailable: 1 instead", nameOf(budget), setting, w.clusters[0].Name)
 		default:
 			c.addPatch("With this number of replicas, "+setting+" would block every node drain.", budget, oneUnavailableOps()...)
-			w.note("%s: with replicas: %d, PodDisruptionBudget %s (%s) would block every node drain, so %s sets maxUnavailable: 1 in "+
-				"this cluster", c.Name, c.sizes[w.set], nameOf(budget), setting, SpreadFile)
+			w.note("%s: PodDisruptionBudget %s (%s) would block every node drain with a replica count of %d, so %s sets maxUnavailable: "+
+				"1 in this cluster", c.Name, nameOf(budget), setting, c.sizes[w.set], SpreadFile)
 		}
 	}
 }
@@ -54,9 +54,10 @@ func (w *way) noteSourceBudgets(c collected) {
 	for _, budget := range ofKind(c.objects, "PodDisruptionBudget") {
 		setting, blocks := blocksDrains(budget, c.sizes[w.set])
 		if _, already := blocksDrains(budget, number(c.sets[0], 1, "spec", "replicas")); blocks && !already {
-			w.note("%s: after the scale-down to replicas: %d, PodDisruptionBudget %s (%s) will block every node drain. Add this to the "+
-				"cluster's entry in %s: patches: [{target: {kind: PodDisruptionBudget, name: %s}, patch: \"- %s\"}]", c.Name,
-				c.sizes[w.set], nameOf(budget), setting, SpreadFile, nameOf(budget), strings.Join(oneUnavailableOps(), `\n- `))
+			w.note("%s: PodDisruptionBudget %s (%s) will block every node drain once the replica count is scaled down to %d. To allow "+
+				"drains, add this to the cluster's entry in %s: patches: [{target: {kind: PodDisruptionBudget, name: %s}, patch: \"- "+
+				"%s\"}]", c.Name, nameOf(budget), setting, c.sizes[w.set], SpreadFile, nameOf(budget), strings.Join(oneUnavailableOps(),
+				`\n- `))
 		}
 	}
 }

@@ -91,13 +91,13 @@ func (w *way) chooseStorageClass(c *collected, set map[string]any, claim claimTe
 	ops := removeOps(claim.path+"/metadata/annotations", claim.annotations, []string{annotation})
 	if len(ops) > 0 {
 		class, why = text(claim.annotations, annotation), "storageClassName replaces the deprecated annotation."
-		w.note("volume %s sets its StorageClass (%q) with the deprecated annotation %s: %s uses storageClassName in the new clusters",
-			claim.name, class, annotation, SpreadFile)
+		w.note("volume %s sets its StorageClass (%q) with the deprecated annotation %s. In the new clusters, %s uses storageClassName "+
+			"instead", claim.name, class, annotation, SpreadFile)
 	}
 	if class == "" && (isSet || len(ops) > 0) {
 		why = "An empty StorageClass binds only to PVs that were created in advance."
-		w.note(`volume %s has storageClassName "", so it binds only to PVs that were created in advance: %s uses the default `+
-			"StorageClass in the new clusters", claim.name, SpreadFile)
+		w.note("volume %s has storageClassName \"\", so it binds only to PVs that were created in advance. In the new clusters, %s uses "+
+			"the default StorageClass instead", claim.name, SpreadFile)
 	}
 	if available := w.availableStorageClass(c, claim, class); available != class {
 		class, why = available, "The cluster has no StorageClass "+class+", so its default StorageClass is used."
@@ -127,8 +127,8 @@ func (w *way) availableStorageClass(c *collected, claim claimTemplate, wanted st
 		w.note("%s has neither the StorageClass of volume %s nor a default StorageClass. Create the StorageClass first, or select "+
 			"another class with a patch in %s", c.Name, claim.name, SpreadFile)
 	case wanted != "":
-		w.note("%s has no StorageClass %s, so %s uses its default StorageClass, %s: check that it is suitable for the database", c.Name,
-			wanted, SpreadFile, classes[usual].Name)
+		w.note("%s has no StorageClass %s, so %s uses the cluster's default StorageClass, %s. Check that this class is suitable for the "+
+			"database", c.Name, wanted, SpreadFile, classes[usual].Name)
 		return classes[usual].Name
 	}
 	return wanted

@@ -132,13 +132,13 @@ func (f *collected) note(needed references) {
 		f.notes = append(f.notes, fmt.Sprintf(format, args...))
 	}
 	if len(needed.secrets) > 0 {
-		add("the pods use Secrets (%s): the base references them, but quorate does not read, copy or manage them",
+		add("the pods use Secrets (%s). Keep managing these Secrets yourself: quorate does not read or copy them",
 			strings.Join(needed.secrets, ", "))
 	}
 	for _, set := range f.sets {
 		if by := regions.MarkedBy(fields(set, "metadata", "labels"), fields(set, "metadata", "annotations")); by != "" {
-			add("StatefulSet %s is managed by %s, which may revert quorate's changes, even during a rolling update. Before the first "+
-				"change, remove the StatefulSet from %s without deleting it from the cluster", nameOf(set), by, by)
+			add("StatefulSet %s is managed by %s, which may revert quorate's changes. Before you change anything with quorate, stop %s "+
+				"from managing the StatefulSet. Do not delete the StatefulSet from the cluster", nameOf(set), by, by)
 		}
 		if release := text(set, "metadata", "annotations", "meta.helm.sh/release-name"); release != "" {
 			add("StatefulSet %s belongs to Helm release %s: do not upgrade or uninstall this release after adoption", nameOf(set), release)
@@ -149,14 +149,14 @@ func (f *collected) note(needed references) {
 		}
 		want, ready := number(set, 1, "spec", "replicas"), number(set, 0, "status", "readyReplicas")
 		if ready < want {
-			add("only %d of %d replicas of StatefulSet %s are ready. Unready replicas count as unavailable and are repaired before any "+
-				"update", ready, want, nameOf(set))
+			add("only %d of %d replicas of StatefulSet %s are ready. quorate counts unready replicas as unavailable, and repairs them "+
+				"before it updates other replicas", ready, want, nameOf(set))
 		}
 		for _, h := range ofKind(f.Objects, "HorizontalPodAutoscaler") {
 			if regions.IsKind(fields(h, "spec", "scaleTargetRef"), "StatefulSet") &&
 				text(h, "spec", "scaleTargetRef", "name") == nameOf(set) {
-				add("HorizontalPodAutoscaler %s scales StatefulSet %s and could remove replicas without checking the quorum: delete the "+
-					"autoscaler before the first change", nameOf(h), nameOf(set))
+				add("HorizontalPodAutoscaler %s scales StatefulSet %s and could remove replicas without checking the quorum. Delete the "+
+					"autoscaler before you change anything with quorate", nameOf(h), nameOf(set))
 			}
 		}
 	}

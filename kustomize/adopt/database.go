@@ -51,7 +51,8 @@ func recognise(clusters []collected, sets []string, o Options) database {
 	switch {
 	case how == (start{}):
 		db.unknown = "no built-in profile matches this database"
-		db.notes = append(db.notes, db.unknown+": updates only wait for pod readiness and the soak time, and no database ID is recorded")
+		db.notes = append(db.notes, db.unknown+". Rolling updates will not check database health or the database ID; they only wait for "+
+			"pod readiness and the soak time")
 		return db
 	case len(sets) > 1 || !same(starts) || db.container == "":
 		db.unknown = "detected " + how.title + ", but its startup configuration differs between clusters or StatefulSets"
@@ -74,13 +75,13 @@ func (db *database) readImage(containers, images []string) {
 	}
 	switch {
 	case db.container == "":
-		db.notes = append(db.notes, "the name of the database container differs between clusters or StatefulSets, so spec.image is not "+
-			"set: change images in the base")
+		db.notes = append(db.notes, "the name of the database container differs between clusters or StatefulSets, so the generated "+
+			"topology has no spec.image. To change an image, edit the manifests in the base directory")
 	case same(images):
 		db.image = images[0]
 	default:
-		db.notes = append(db.notes, "the clusters or StatefulSets use different images or registries, so spec.image is not set: change "+
-			"images in the base")
+		db.notes = append(db.notes, "the clusters or StatefulSets use different images or registries, so the generated topology has no "+
+			"spec.image. To change an image, edit the manifests in the base directory")
 	}
 }
 

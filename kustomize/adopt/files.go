@@ -16,6 +16,6 @@ func clientFiles(s startup.Start) (files regions.TLSFiles, why string) {
 			return files, ""
 		}
 	}
-	return regions.TLSFiles{}, fmt.Sprintf("quorate could not find its client certificate files (set %s, %s and %s in the database "+
-		"container to absolute paths that are the same in every pod)", all[0].CA, all[0].Cert, all[0].Key)
+	return regions.TLSFiles{}, fmt.Sprintf("quorate could not find its client certificate files. Set %s, %s and %s in the database "+
+		"container to absolute paths that are the same in every pod", all[0].CA, all[0].Cert, all[0].Key)
 }

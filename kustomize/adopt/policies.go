@@ -31,7 +31,7 @@ func (w *way) checkPolicies() {
 				}
 				ranges, _ := other.Offers.Pods.Ranges(nil)
 				if closed := w.closed(rules, other.Offers.Pods.Used().Ranges); len(closed) > 0 {
-					w.refuse(c.Name, "NetworkPolicy %s blocks traffic with the pods of %s: add an %s rule with an ipBlock for %s on "+
+					w.refuse(c.Name, "NetworkPolicy %s blocks traffic with the pods of %s. Add an %s rule with an ipBlock for %s on "+
 						"port %s", strings.Join(names, ", "), other.Name, strings.ToLower(string(direction)), cmp.Or(joined(ranges),
 						"their pod CIDRs"), strings.Join(closed, " and "))
 				}

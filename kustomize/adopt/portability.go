@@ -106,8 +106,8 @@ func (w *way) adaptScheduling(c *collected, set map[string]any) {
 	if name := text(spec, "schedulerName"); name != "" {
 		c.addPatch("Pods stay pending unless scheduler "+name+" runs in this cluster.", set,
 			jsonOp("remove", podSpecPath+"/schedulerName", nil))
-		w.note("%s removes schedulerName %s in the new clusters, because quorate cannot check that they run this scheduler. To keep the "+
-			"scheduler, delete the patches that remove schedulerName", SpreadFile, regions.InLine(name))
+		w.note("%s removes schedulerName %s in the new clusters, because quorate cannot check that they run this scheduler. If they do "+
+			"run it, delete the patches that remove schedulerName", SpreadFile, regions.InLine(name))
 	}
 	if name := text(spec, "nodeName"); name != "" {
 		c.addPatch("Node "+name+" belongs to the original cluster.", set, jsonOp("remove", podSpecPath+"/nodeName", nil))

@@ -22,7 +22,7 @@ func problemsOf(clusters []Cluster, sets []string) error {
 			}
 		}
 		if found == 0 {
-			problems = multierror.Append(problems, fmt.Errorf("%s: namespace %s contains none of the StatefulSets to adopt: omit this "+
+			problems = multierror.Append(problems, fmt.Errorf("%s: namespace %s contains none of the StatefulSets to adopt. Omit this "+
 				"cluster, or select the correct namespace with --namespace %s=…", c.Name, c.Namespace, c.Name))
 		}
 	}
@@ -45,7 +45,7 @@ func setProblems(c Cluster, set map[string]any) []error {
 	current, update := text(set, "status", "currentRevision"), text(set, "status", "updateRevision")
 	switch {
 	case number(set, 0, "status", "observedGeneration") < number(set, 0, "metadata", "generation"):
-		add("was just modified, and its controller has not observed the change yet: re-run the command")
+		add("was just modified, and its controller has not observed the change yet. Re-run the command")
 	case replicas > 0 && current != update:
 		add("has a rolling update in progress (revision %s → %s), which may be stalled. Finish or roll back the update before adopting. "+
 			"To check its progress, run: kubectl --context %s -n %s rollout status statefulset %s", current, update, c.Context,
@@ -59,8 +59,8 @@ func setProblems(c Cluster, set map[string]any) []error {
 			"addresses")
 	}
 	for _, owner := range owners(set) {
-		add("is owned by %s, whose controller would revert quorate's changes: release the StatefulSet from that controller first, or "+
-			"keep using the controller instead of quorate", owner)
+		add("is owned by %s, whose controller would revert quorate's changes. To adopt the StatefulSet, first stop that controller from "+
+			"managing it and remove the owner reference", owner)
 	}
 	return errs
 }

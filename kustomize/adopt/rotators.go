@@ -15,9 +15,9 @@ func (f *collected) rotatorProblems() []string {
 	var out []string
 	for _, set := range f.sets {
 		if names := startup.ActiveRotators(f.rotator(set), nameOf(set), f.CronJobs); len(names) > 0 {
-			out = append(out, regions.OneLine(fmt.Sprintf("CronJob %s %s. Before adding a cluster: kubectl --context %s -n %s delete "+
-				"cronjob %s; %s", strings.Join(names, ", "), startup.RotatorRisk, f.Context, f.Namespace, strings.Join(names, " "),
-				startup.RotatorFollowUp)))
+			out = append(out, regions.OneLine(fmt.Sprintf("CronJob %s %s. Before adding a cluster, run `kubectl --context %s -n %s "+
+				"delete cronjob %s`; %s", strings.Join(names, ", "), startup.RotatorRisk, f.Context, f.Namespace, strings.Join(names,
+				" "), startup.RotatorFollowUp)))
 		}
 	}
 	return out
@@ -27,7 +27,7 @@ func (f *collected) rotatorProblems() []string {
 func (f *collected) rotatorNotes() []string {
 	for _, set := range f.sets {
 		if f.CronJobsForbidden && f.rotator(set).Command != "" {
-			return []string{"no permission to list CronJobs: check that none of them rotates the database's certificates"}
+			return []string{"no permission to list CronJobs. Check manually that no CronJob rotates the database's certificates"}
 		}
 	}
 	return f.rotatorProblems()

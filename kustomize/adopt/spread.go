@@ -55,8 +55,8 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 	}
 	if db.profile == "generic" {
 		return Result{}, &Unfit{multierror.Append(w.problems, errors.New(regions.OneLine(db.unknown)+". Adding clusters requires a "+
-			"database-specific profile, because profile \"generic\" cannot verify that a new replica has joined. Omit --into, or first "+
-			"adopt the database with such a profile"))}
+			"database-specific profile, because profile \"generic\" cannot verify that a new replica has joined. To adopt the database "+
+			"without adding clusters, omit --into"))}
 	}
 	for _, c := range o.Into {
 		c.Domain = cmp.Or(c.Domain, regions.ClusterDomain)
@@ -76,8 +76,8 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 		return Result{}, err
 	}
 	if failure != regions.FailureRegion {
-		w.note("the layout in %s does not tolerate the loss of a region: that requires at least three regions, each with fewer than "+
-			"half of the replicas (see --into and --replicas)", SpreadFile)
+		w.note("the layout in %s does not tolerate the loss of a region. That requires at least three regions, each with fewer than "+
+			"half of the replicas. To change the layout, use --into and --replicas of `quorate adopt`", SpreadFile)
 	}
 	for i, c := range old {
 		if w.clusters[i].sizes[w.set] < c.sizes[w.set] {
@@ -143,9 +143,8 @@ func (w *way) change() startup.Change {
 		if i == 0 {
 			first = change
 		} else if !reflect.DeepEqual(first, change) {
-			w.refuse(c.Name, "the database command differs from the command in %s. Only host names, join addresses and locality may "+
-				"differ, because all clusters share one kustomize component. Move the other differences into environment variables",
-				w.clusters[0].Name)
+			w.refuse(c.Name, "the database command differs from the command in %s. All clusters must use the same command, apart from "+
+				"host names, join addresses and locality. Move any other differences into environment variables", w.clusters[0].Name)
 		}
 	}
 	return first
@@ -162,8 +161,8 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 	flag := s.Known.Running.Spread.Place
 	if file := s.Known.Running.Spread.PlaceFile; file != "" {
 		if _, has := s.Setting(file); has {
-			w.note("%s: quorate replaces %s with %s=region=%s, and cannot read the locality file. Before applying, check that the file "+
-				"specifies the same region. If the file has other locality tiers, remove the placement constraints that use them",
+			w.note("%s: quorate replaces %s with %s=region=%s. Before applying, check that your locality file specifies the same region "+
+				"(quorate cannot read the file). If the file has other locality tiers, remove the placement constraints that use them",
 				c.Name, file, flag, c.Region)
 		}
 	}
@@ -175,11 +174,12 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 		switch key, value, _ := strings.Cut(tier, "="); {
 		case key == "region" && value == c.Region:
 		case key == "region" && !strings.ContainsAny(value, "$`"):
-			w.refuse(c.Name, "the replicas have locality %s, which the database's placement rules may reference. Keep this region name "+
-				"by passing --cluster %s=%s@%s", tier, c.Name, c.Context, value)
+			w.refuse(c.Name, "the replicas have locality %s, which differs from the region that you specified. The database's placement "+
+				"rules may depend on this name. To keep it, pass --cluster %s=%s@%s", tier, c.Name, c.Context, value)
 		default:
 			w.note("%s: %s changes to region=%s and loses the tier %s. Before applying, remove that tier from the database's placement "+
-				"rules. To keep an availability zone tier, set locality: {zone: podLabel} in %s", c.Name, flag, c.Region, tier, SpreadFile)
+				"rules. If the tier is the availability zone, you can keep it by setting `locality: {zone: podLabel}` in %s", c.Name,
+				flag, c.Region, tier, SpreadFile)
 		}
 	}
 }

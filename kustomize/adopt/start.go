@@ -74,7 +74,8 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 	}
 	if len(flags.URLs) > 0 {
 		if where := changesMembers(known, c, set); where != "" {
-			return because("%s adds or removes members outside of quorate's control (remove that logic first, in a separate update)", where)
+			return because("%s adds or removes members outside of quorate's control. Remove that logic and roll out the change before "+
+				"adopting", where)
 		}
 		return readURLs(how, started, c.Cluster)
 	}
@@ -88,7 +89,7 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 	for _, flag := range flags.Listens {
 		value, _ := line.Value([]string{flag})
 		if _, at := startup.CutPort(value); at != "" && at != port {
-			return because("it listens on %s, and profile %s only supports port %s", value, known.Name, port)
+			return because("it listens on %s, and profile \"%s\" only supports port %s", value, known.Name, port)
 		}
 	}
 	value, found := line.Value(flags.Advertised)

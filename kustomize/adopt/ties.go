@@ -24,8 +24,8 @@ func (w *way) checkOld() {
 		w.checkServices(c)
 		w.noteSourceBudgets(c)
 		if slices.ContainsFunc(items(w.container(c), "env"), func(e map[string]any) bool { return text(e, "name") == "QUORATE_POD" }) {
-			w.refuse(c.Name, "StatefulSet %s already uses quorate's cross-cluster DNS names: add the clusters to its existing topology "+
-				"and run `quorate apply`", w.set)
+			w.refuse(c.Name, "StatefulSet %s already uses quorate's cross-cluster DNS names, so it does not need to be adopted again. "+
+				"Add the new clusters to its existing topology, then run `quorate apply`", w.set)
 		}
 		if ordered(set) && c.sizes[w.set] > 1 {
 			w.note("%s keeps podManagementPolicy: OrderedReady, because the field is immutable. After an outage, each replica in this "+
@@ -33,12 +33,12 @@ func (w *way) checkOld() {
 		}
 	}
 	if !sameEverywhere(w.clusters[:w.old]) {
-		w.note("the patches in base/clusters do not apply to the new clusters. For settings that differ between clusters, the new "+
-			"clusters use the values of %s. To change those values, add patches in %s", w.clusters[0].Name, SpreadFile)
+		w.note("the new clusters get the same settings as %s, and the per-cluster patches in base/clusters do not apply to them. To "+
+			"change a setting in a new cluster, add a patch in %s", w.clusters[0].Name, SpreadFile)
 	}
 	if w.db.certificates != "" {
-		w.note("before the replicas restart, their certificates must also be valid for their cross-cluster DNS names; verify with: "+
-			"quorate certs check -f %s", SpreadFile)
+		w.note("the replicas' certificates must include the new cross-cluster DNS names. Before applying, verify with: quorate certs "+
+			"check -f %s", SpreadFile)
 	}
 }
 
@@ -66,16 +66,16 @@ func (w *way) checkNeeded(c collected, needed references) {
 			live := named(c.Objects, of.kind, name)
 			switch lacks := func(other collected) bool { return named(other.objects, of.kind, name) == nil }; {
 			case len(owners(live)) > 0:
-				w.refuse(c.Name, "%s %s is still owned by %s, so it would be missing in the new clusters. Stop the owner from managing "+
-					"this %s, then remove the owner reference: kubectl --context %s -n %s patch %s %s --type merge -p "+
+				w.refuse(c.Name, "%s %s is still owned by %s, so quorate would not create it in the new clusters. Stop the owner from "+
+					"managing this %s. Then remove the owner reference: kubectl --context %s -n %s patch %s %s --type merge -p "+
 					"'{\"metadata\":{\"ownerReferences\":null}}'", of.kind, name, strings.Join(owners(live), ", "), of.kind, c.Context,
 					c.Namespace, strings.ToLower(of.kind), name)
 			case of.kind == "Service" && !c.selects(fields(live, "spec", "selector")):
 				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods. quorate builds DNS records from this "+
 					"Service's endpoints. Create a headless Service with that name and the StatefulSet's selector", name)
 			case slices.ContainsFunc(w.clusters[:w.old], lacks) && name != "kube-root-ca.crt":
-				w.note("%s %s is not in the base that all clusters share: add it to the new clusters with a per-cluster component in "+
-					"%s", of.kind, name, SpreadFile)
+				w.note("%s %s is not in the base that all clusters share, so the new clusters will not get it. Add it to each new "+
+					"cluster with a kustomize component in %s", of.kind, name, SpreadFile)
 			}
 		}
 	}
@@ -88,13 +88,13 @@ func (w *way) checkVolumes(c collected, set map[string]any) {
 		claim := text(v, "persistentVolumeClaim", "claimName")
 		lasting = lasting || claim != "" || v["hostPath"] != nil
 		if claim != "" && !slices.ContainsFunc(claims, func(t map[string]any) bool { return nameOf(t) == text(v, "name") }) {
-			w.note("the pods mount PVC %s, which does not come from a volumeClaimTemplate: create a PVC with that name in each new "+
-				"cluster first", claim)
+			w.note("the pods mount PVC %s, which does not come from a volumeClaimTemplate. Before applying, create a PVC with that name "+
+				"in each new cluster", claim)
 		}
 	}
 	if !lasting && len(claims) == 0 {
-		w.refuse(c.Name, "StatefulSet %s has no persistent volume, so each replica would lose its data on restart. Kubernetes cannot "+
-			"add volumeClaimTemplates to an existing StatefulSet, so restore a backup into a new database that uses PVCs", w.set)
+		w.refuse(c.Name, "StatefulSet %s has no persistent volume, so each replica would lose its data on restart. Restore a backup "+
+			"into a new database that uses PVCs (Kubernetes cannot add volumeClaimTemplates to an existing StatefulSet)", w.set)
 		return
 	}
 	if w.skipDataVolumeChecks {
@@ -102,8 +102,8 @@ func (w *way) checkVolumes(c collected, set map[string]any) {
 	}
 	adopted := &regions.Topology{Spec: regions.Spec{Profile: w.db.profile, Container: text(w.container(c), "name")}}
 	for _, f := range manifest.NewWorkload(adopted, regions.Cluster{Namespace: c.Namespace}, set, c.Objects).DataNotOnPVC() {
-		w.refuse(c.Name, "%s. Adding regions restarts every replica, so move the data to a PVC first, or pass %s if the data survives a "+
-			"restart", f, manifest.SkipDataChecksFlag)
+		w.refuse(c.Name, "%s. Adding regions restarts every replica, so move the data to a PVC first. If you are sure that the data "+
+			"survives a restart, re-run with %s", f, manifest.SkipDataChecksFlag)
 	}
 }
 
@@ -123,8 +123,8 @@ func (w *way) checkServices(c collected) {
 			own = append(own, "the external-dns hostname "+name)
 		}
 		if len(own) > 0 {
-			w.note("Service %s would also have %s in each new cluster: if that is not intended, override it with patches in %s",
-				nameOf(s), strings.Join(own, " and "), SpreadFile)
+			w.note("Service %s would also have %s in each new cluster. If that is not intended, patch the Service in %s", nameOf(s),
+				strings.Join(own, " and "), SpreadFile)
 		}
 	}
 }
@@ -141,8 +141,8 @@ func (w *way) checkNew() {
 				"--cluster instead of --into. Otherwise, choose another namespace with --namespace %s=…", w.set, c.Namespace, c.Name)
 		}
 		if secrets := referencesOf(first.sets).secrets; len(secrets) > 0 {
-			w.note("%s: the pods need Secrets (%s) in namespace %s, and quorate does not copy Secrets: create them first", c.Name,
-				strings.Join(secrets, ", "), c.Namespace)
+			w.note("%s: the pods need Secrets (%s) in namespace %s. Create these Secrets before applying, because quorate does not copy "+
+				"them", c.Name, strings.Join(secrets, ", "), c.Namespace)
 		}
 		if ordered(set) {
 			c.patch("Start replicas in parallel. This field is immutable.", set,
@@ -209,7 +209,7 @@ func (w *way) checkNodes(c *collected, set map[string]any) {
 		fits, err := wanted.Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}})
 		return fits && err == nil
 	}) {
-		w.note("no node in %s matches the pods' nodeSelector and nodeAffinity: label nodes first, or override these fields with a patch "+
+		w.note("no node in %s matches the pods' nodeSelector and nodeAffinity. Label the nodes, or override these fields with a patch "+
 			"in %s", c.Name, SpreadFile)
 	}
 }

@@ -16,7 +16,8 @@ import (
 func readURLs(how start, s startup.Start, c Cluster) start {
 	flags := s.Known.Running
 	if _, has := s.Setting(flags.ConfigFile); has {
-		how.why = fmt.Sprintf("it is configured by a file, which quorate does not read (replace %s with flags)", flags.ConfigFile)
+		how.why = fmt.Sprintf("it is configured by a file, which quorate does not read. Replace %s with command-line flags",
+			flags.ConfigFile)
 		return how
 	}
 	value, _ := s.Setting(flags.Advertised[0])
@@ -27,8 +28,8 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 		how.why = fmt.Sprintf("quorate could not derive a per-pod host name from %s=%s (use a single URL, such as "+
 			"http://$(POD_NAME).SERVICE:%d)", flags.Advertised[0], value, s.Known.Ports[flags.URLs[flags.Advertised[0]]])
 	case !ownAddress.MatchString(s.Variable(flags.ClientAddress)):
-		how.why = fmt.Sprintf("%s points to other members, and quorate must query each member directly (remove that environment "+
-			"variable)", flags.ClientAddress)
+		how.why = fmt.Sprintf("%s points to other members, which prevents quorate from querying each member directly. Remove that "+
+			"environment variable", flags.ClientAddress)
 	default:
 		how.why = otherURLs(s, scheme, host)
 	}

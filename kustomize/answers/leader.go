@@ -18,7 +18,7 @@ func ReadLeader(ask kustomize.Ask, stdout string) (self string, leader string, e
 	}
 	self, leader = rows[0].text(ask.Member), rows[0].text(ask.Leader)
 	if self == "" || self == "0" {
-		return "", "", fmt.Errorf("the output of the leader query has no %s", ask.Member)
+		return "", "", fmt.Errorf("the output of the leader query has no field \"%s\"", ask.Member)
 	}
 	if leader == "0" {
 		leader = ""

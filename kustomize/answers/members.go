@@ -22,7 +22,7 @@ func ReadMembers(how kustomize.MemberTable, stdout string) (regions.DatabaseMemb
 	for _, r := range read.rows {
 		m := readMember(how, r)
 		if m.ID == "" || strings.Trim(m.ID, "0123456789") != "" { // it becomes an argument
-			return nil, fmt.Errorf("the member list has a non-numeric %s: %s", how.Member, r.quoted(how.Member))
+			return nil, fmt.Errorf("the member list has a non-numeric value in field \"%s\": %s", how.Member, r.quoted(how.Member))
 		}
 		out = append(out, m)
 	}

@@ -36,8 +36,8 @@ func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
 	for _, r := range read.rows {
 		address, err := url.Parse(r.text(how.Address))
 		if err != nil || address.Hostname() == "" || r.value(how.Size) == nil {
-			return nil, fmt.Errorf("the database size query returned an incomplete row: expected a URL in column %s and a value in "+
-				"column %s", how.Address, how.Size)
+			return nil, fmt.Errorf("the database size query returned an incomplete row: expected a URL in column \"%s\" and a value in "+
+				"column \"%s\"", how.Address, how.Size)
 		}
 		member := Space{Host: address.Hostname(), Alarm: alarm.MatchString(r.text(how.Errors))}
 		for _, figure := range []struct {

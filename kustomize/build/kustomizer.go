@@ -99,8 +99,8 @@ func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	}
 	objects, err := accumulate(target)
 	if err != nil && strings.Contains(err.Error(), "--enable-helm") { // a flag of kustomize that quorate does not have
-		return nil, errors.New("a kustomization uses a Helm chart, but quorate does not run Helm: render the chart with `helm template`, " +
-			"and list the output under resources instead")
+		return nil, errors.New("a kustomization uses a Helm chart, but quorate does not run Helm. Render the chart with `helm " +
+			"template`, and list the output file under \"resources\" instead")
 	}
 	if err != nil {
 		return nil, err

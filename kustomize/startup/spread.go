@@ -143,7 +143,7 @@ func (c *Change) check(p Pods, s Start, is corev1.Container) {
 		known[strings.Trim(reference.FindString(argument), "$()")] = "set"
 	}
 	if after, found := startOf(is, known); found && len(c.Problems) == 0 && len(after.Unspread()) > 0 {
-		c.problem("gets %s from an environment variable: put the flag directly in the command", strings.Join(after.Unspread(), ", "))
+		c.problem("gets %s from an environment variable. Put the flag directly in the command", strings.Join(after.Unspread(), ", "))
 	}
 	for _, flag := range how.Needs {
 		if _, set := s.Setting(flag); !set {
@@ -154,8 +154,8 @@ func (c *Change) check(p Pods, s Start, is corev1.Container) {
 	rest := textsOf(is)
 	for _, name := range c.Removed {
 		if slices.ContainsFunc(rest, regexp.MustCompile(`\$[({]?`+name+`\b`).MatchString) {
-			c.problem("also uses environment variable %s for another purpose, but quorate will change its value when regions are added. "+
-				"Use a separate variable for the other purpose", name)
+			c.problem("uses environment variable %s for more than one purpose, and quorate will change its value when regions are "+
+				"added. Use a separate variable for anything other than the replica's address or join addresses", name)
 		}
 	}
 	c.waits(p, is)
@@ -174,7 +174,7 @@ func (c *Change) waits(p Pods, is corev1.Container) {
 			}
 			if slices.ContainsFunc(command, other) {
 				c.problem("waits for other replicas in its own cluster (%s in container %s), which would hang in a cluster with fewer "+
-					"replicas: remove that command", command[0], container.Name)
+					"replicas. Remove that command", command[0], container.Name)
 			}
 		}
 	}

@@ -82,7 +82,7 @@ func (t *target) survey() error {
 		return err
 	}
 	if t.noted, err = decodeManifest(data); err != nil {
-		return fmt.Errorf("%s is corrupt: %w; choose an empty output directory, or delete this directory", ManifestName, err)
+		return fmt.Errorf("%s is corrupt: %w. Choose an empty output directory, or delete this directory", ManifestName, err)
 	}
 	return fs.WalkDir(t.root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -137,8 +137,8 @@ func (t *target) permitted(o Options) error {
 		case !noted:
 			all = multierror.Append(all, notOurs(name))
 		case !o.Force:
-			all = multierror.Append(all, fmt.Errorf("%s was edited manually: make the change in the topology instead, or overwrite the "+
-				"file with --force", name))
+			all = multierror.Append(all, fmt.Errorf("%s was edited manually. Make the change in the topology instead. To overwrite the "+
+				"file, re-run with --force", name))
 		}
 	}
 	return all.ErrorOrNil()
