@@ -67,9 +67,9 @@ func noteEvacuated(pic *picture, d *draft) {
 		doubt, left := pic.doubt(region.Name), slices.Contains(away, region.Name)
 		switch {
 		case left && doubt != "":
-			d.note(fmt.Sprintf("the clusters disagree on whether region %s is evacuated: %s. Until a majority agrees, its replicas "+
-				"count as down and the plan skips the region. To resolve this, run `quorate region restore %s` or `quorate region "+
-				"evacuate %s`", region.Name, doubt, region.Name, region.Name))
+			d.note(fmt.Sprintf("the clusters disagree on whether region %s is evacuated: %s. Until a majority agrees, the region's "+
+				"replicas count as down and the plan skips the region. If the region should be running, run `quorate region restore "+
+				"%s`. Otherwise, run `quorate region evacuate %s`", region.Name, doubt, region.Name, region.Name))
 		case left:
 			d.note("region " + region.Name + " is evacuated: its replicas count as down, and plans skip it until you run `quorate " +
 				"region restore " + region.Name + "`")

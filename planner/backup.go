@@ -37,8 +37,8 @@ func refuseWithoutBackup(pic *picture, d *draft) {
 	switch ended := pic.Backup.Ended; {
 	case pic.Backup.Problem != "":
 		message = "cannot determine the time of the latest backup: " + pic.Backup.Problem
-		hint = "make sure the database can be queried, or set rollout.backupCommand to a command that prints the time of the latest " +
-			"backup; then re-run the command"
+		hint = "check that the database can be queried, or set rollout.backupCommand to a command that prints the time of the latest " +
+			"backup. Then re-run the command"
 	case ended.IsZero():
 		message = "the database has no backup"
 	case pic.Now.Sub(ended) > most:

@@ -31,7 +31,7 @@ func certify(pic *picture, d *draft) {
 		d.note("once the replicas in all clusters trust the new CA, issue a new certificate to every client (`quorate certs client`), " +
 			"then run `quorate certs rotate --finish`")
 	case target == present && !ends.IsZero() && ends.Sub(pic.Now) < certificates.Lifetime/2:
-		d.note("the CA expires on " + ends.UTC().Format(time.DateOnly) + ", and no certificate is valid beyond that date: rotate the CA " +
+		d.note("the CA expires on " + ends.UTC().Format(time.DateOnly) + ", and no certificate is valid beyond that date. Rotate the CA " +
 			"with `quorate certs rotate --ca`")
 	}
 }

@@ -176,8 +176,8 @@ func refuseUnsigned(pic *picture, d *draft) {
 	}
 	switch pic.signer() {
 	case signerGone:
-		d.note("a new CA will be created, and existing client certificates will be rejected: issue a new certificate to every client " +
-			"(`quorate certs client`)")
+		d.note("a new CA will be created, and existing client certificates will be rejected. Issue a new certificate to every client " +
+			"with `quorate certs client`")
 	case signerLost:
 		noteLost(pic, d)
 	default:
@@ -208,7 +208,7 @@ func (in Input) withoutKeys() []string {
 // RefusedCA says why certificates cannot be issued, and what to do. It returns nil if they can.
 func RefusedCA(in Input) *Refusal {
 	secret := regions.CAName(in.Topology.Metadata.Name)
-	restore := fmt.Sprintf("restore Secret %s from a backup into the namespace of the same name in any one cluster", secret)
+	restore := fmt.Sprintf("restore Secret %s from a backup into its original namespace in any one cluster", secret)
 	told := strings.Join(in.CA.Trust.Told, "; ")
 	switch in.signer() {
 	case signerAway:
@@ -230,9 +230,9 @@ func RefusedCA(in Input) *Refusal {
 			return nil
 		}
 		return &Refusal{
-			Code: "ca-gone", Message: "only the database's volumes remain, and no cluster has the CA key: with a new CA, every client " +
-				"needs a new certificate",
-			Hint: restore + "; without a backup, create a new CA: quorate apply --new-ca",
+			Code: "ca-gone", Message: "only the database's volumes remain, and no cluster has the CA key. If a new CA is created, every " +
+				"client needs a new certificate",
+			Hint: restore + ". If you have no backup, create a new CA: quorate apply --new-ca",
 		}
 	case signerLost:
 		return in.refusedWhileLost(restore, told)
@@ -244,25 +244,25 @@ func RefusedCA(in Input) *Refusal {
 // refusedWhileLost is for replicas that run while the key of their authority is lost. Only a replacement of the authority is
 // allowed, and only if it is known which authorities to trust meanwhile.
 func (in Input) refusedWhileLost(restore, told string) *Refusal {
-	afresh := "stop all replicas at once (kubectl scale statefulset --replicas=0, in every cluster) and run `quorate apply --new-ca` to " +
-		"start them with new certificates"
+	afresh := "stop all replicas at once (`kubectl scale statefulset NAME --replicas=0` in every cluster). Then run `quorate apply " +
+		"--new-ca` to start them with new certificates"
 	switch without := in.withoutKeys(); {
 	case in.Rotation != RotateAuthority:
 		return &Refusal{
 			Code: codeLostCA, Message: "cannot issue certificates: no cluster has the private key of the CA that the replicas trust" +
 				in.dueText(),
-			Hint: restore + "; without a backup, create a new CA with `quorate certs rotate --ca` (the replicas keep trusting the " +
+			Hint: restore + ". If you have no backup, create a new CA with `quorate certs rotate --ca` (the replicas keep trusting the " +
 				"current CA)",
 		}
 	case in.CA.Trust.Trusted == "":
 		return &Refusal{
 			Code: "ca-unknown", Message: "no cluster has the CA key, and quorate cannot determine which CA a majority of replicas " +
 				"trust: " + told,
-			Hint: restore + "; without a backup, " + afresh,
+			Hint: restore + ". If you have no backup, " + afresh,
 		}
 	case len(without) > 0 && in.Profile.Certificates.TrustedAtStart:
 		return &Refusal{
-			Code: "ca-keyless", Hint: fmt.Sprintf("restore Secret %s in %s from a backup; without a backup, %s",
+			Code: "ca-keyless", Hint: fmt.Sprintf("restore Secret %s in %s from a backup. If you have no backup, %s",
 				regions.CertificatesName(in.Topology.Metadata.Name), strings.Join(without, ", "), afresh),
 			Message: fmt.Sprintf("the CA key and the private keys of the replicas in %s are lost. After a CA rotation the replicas "+
 				"would reject each other's certificates, because this database loads trusted CAs only at startup", strings.Join(without,

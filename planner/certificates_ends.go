@@ -28,9 +28,9 @@ func RenewsItself(t *regions.Topology, states []regions.ClusterState) string {
 	for _, s := range states {
 		if certs := s.Certificates; certs != nil && certs.RenewsItself != "" && !regions.HandsOn(t) {
 			return fmt.Sprintf("cert-manager automatically renews the CA of %s (Certificate %s) with a new key. Replicas will reject "+
-				"certificates from the renewed CA until you run `quorate apply`. To prevent this, set `tls.handOn: %s` in the topology "+
-				"(replicas then trust the new CA first), or set `privateKey.rotationPolicy: Never` in the Certificate", s.Cluster,
-				certs.RenewsItself, regions.HandOnEnabled)
+				"certificates from the renewed CA until you run `quorate apply`. To prevent this, set `tls.handOn: %s` in the topology, "+
+				"so that replicas trust a new CA before it is used. Alternatively, set `privateKey.rotationPolicy: Never` in the "+
+				"Certificate", s.Cluster, certs.RenewsItself, regions.HandOnEnabled)
 		}
 	}
 	return ""
@@ -54,7 +54,7 @@ func AuthorityEndsFirst(t *regions.Topology, cluster string, all []regions.Clust
 // HowToRenew says how to have the certificates of a cluster issued anew by an authority that lasts.
 func HowToRenew(t *regions.Topology, cluster string) string {
 	if !t.AsksCertManager() {
-		return "reissue the certificates from a longer-lived CA, put both CAs in ca.crt during the transition, and run `quorate apply`"
+		return "reissue the certificates from a longer-lived CA. Put both the old and the new CA in ca.crt, then run `quorate apply`"
 	}
 	c, _ := t.ClusterByName(cluster)
 	var names []string
@@ -64,8 +64,8 @@ func HowToRenew(t *regions.Topology, cluster string) string {
 	renew := fmt.Sprintf("run `cmctl renew --context %s --namespace %s %s`, then `quorate apply`", c.Context, c.Namespace,
 		strings.Join(names, " "))
 	if regions.HandsOn(t) {
-		return "give the issuer a longer-lived CA, " + renew
+		return "give the issuer a longer-lived CA. Then " + renew
 	}
-	return "add the current CA and a longer-lived CA to tls.alsoTrust and run `quorate apply`; then switch the issuer to the new CA, " +
-		renew
+	return "add the current CA and a longer-lived CA to tls.alsoTrust and run `quorate apply`. Then switch the issuer to the new CA. " +
+		"Finally, " + renew
 }

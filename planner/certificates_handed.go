@@ -203,7 +203,7 @@ func shortLived(t *regions.Topology, state regions.ClusterState, all []regions.C
 	if first.Authority != "" {
 		of = "CA " + regions.InLine(first.Authority)
 	}
-	return fmt.Sprintf("the certificates are valid for only %d days (%s expires on %s); tls.handOn requires at least %d days, because "+
-		"each renewal must be distributed by running quorate", int(first.At.Sub(begins).Hours()/24), of,
+	return fmt.Sprintf("the certificates are valid for only %d days (%s expires on %s). With tls.handOn, they must be valid for at "+
+		"least %d days, because you must run quorate to distribute each renewal", int(first.At.Sub(begins).Hours()/24), of,
 		first.At.UTC().Format(time.DateOnly), int(certificates.LeastHandedOn.Hours()/24))
 }

@@ -19,8 +19,8 @@ func SpaceAsks(in Input) *kustomize.Space {
 
 // FullText says that the database takes no writes for lack of space, and what to do.
 func FullText(how kustomize.Space) string {
-	return fmt.Sprintf("the data quota is exhausted (alarm %s). Raise %s or free space as shown by `quorate status`, then run `quorate "+
-		"apply` to disarm the alarm", how.WayOut.Alarm, how.WayOut.Field)
+	return fmt.Sprintf("the data quota is exhausted (alarm %s). Raise %s, or free space with the commands that `quorate status` prints. "+
+		"Then run `quorate apply` to disarm the alarm", how.WayOut.Alarm, how.WayOut.Field)
 }
 
 // onlyQuota reports whether a field of a pod template changes in nothing but that limit.
@@ -124,19 +124,19 @@ func checkQuota(pic *picture, d *draft) {
 	at := slices.IndexFunc(tight, func(c cramped) bool { return c.planned })
 	switch {
 	case at >= 0 && (lowers || len(changes) > 0 && isFull(pic)):
-		hint := "increase " + how.WayOut.Field + ", or first free space as shown by `quorate status`"
+		hint := "increase " + how.WayOut.Field + ", or first free space with the commands that `quorate status` prints"
 		if pic.GoesBack {
-			hint = "restore the previous values in the topology, but keep the current " + how.WayOut.Field + ", and run `quorate apply`"
+			hint = "revert your topology changes, except for " + how.WayOut.Field + ". Then run `quorate apply`"
 		}
 		d.refuse(Refusal{
 			Code: "quota-too-small", Message: "the database would reject writes after this change: " + CrampedText(tight[at].Space),
 			Hint: hint,
 		})
 	case lowers && len(pic.Space) == 0:
-		d.note("this plan lowers the data quota, but the members' data sizes are unknown: if any member exceeds the new quota, the " +
-			"database rejects all writes")
+		d.note("this plan lowers the data quota, and quorate could not read the members' data sizes. If any member exceeds the new " +
+			"quota, the database rejects all writes")
 	case isFull(pic) && len(tight) > 0 && len(changes) == 0:
-		d.note("no healthy replica is restarted while the database is rejecting writes: " + FullText(*how))
+		d.note("cannot restart healthy replicas while the database is rejecting writes: " + FullText(*how))
 	}
 }
 
@@ -169,7 +169,8 @@ func disarmLate(pic *picture, d *draft) {
 		d.putOff(disarmStep(pic, ""), "some members do not have the new data quota yet")
 		return
 	}
-	disarm(pic, d, "only if the alarm is active and every member is below its new quota; earlier health checks ignore this alarm")
+	disarm(pic, d, "only if the alarm is active and every member is below its new quota; the health checks before this step ignore the "+
+		"alarm")
 }
 
 // disarm adds the step, and after it a check of the database that excuses nothing.

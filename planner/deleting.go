@@ -40,8 +40,8 @@ func checkDeleted(pic *picture, d *draft, s *site) {
 		case set && setEnds(s.answer.State, o):
 			d.refuse(Refusal{
 				Code: codeNotYet, Cluster: s.name, Message: fmt.Sprintf("%s: %s is being deleted%s", s.name, o.Ref, finalizersText(o)),
-				Hint: "after the deletion finishes, `quorate apply` recreates the object. If the deletion is stuck, check the garbage " +
-					"collector in kube-controller-manager and the owners of any other finalizers",
+				Hint: "wait for the deletion to finish, then run `quorate apply` to recreate the object. If the deletion is stuck, " +
+					"check the object's finalizers and the garbage collector in kube-controller-manager",
 			})
 		case set && setStraddled(s.answer.State, o):
 			d.refuse(Refusal{

@@ -85,8 +85,8 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 				Code: "volumes-go", Cluster: p.site.name,
 				Message: fmt.Sprintf("%s: deleting StatefulSet %s would also delete its PVCs "+
 					"(persistentVolumeClaimRetentionPolicy.whenDeleted)", p.site.name, p.name),
-				Hint: "to keep the data, set whenDeleted to Retain and apply the change. To delete the data too, add --delete-data " +
-					d.plan.Deployment,
+				Hint: "to keep the data, set whenDeleted to Retain and run `quorate apply` first. To delete the data too, run `quorate " +
+					"destroy --delete-data " + d.plan.Deployment + "`",
 			})
 		}
 	}

@@ -11,8 +11,8 @@ import (
 // deletableVolumes returns the retained PVs that `destroy --delete-data` deletes in a cluster, and names those that it cannot.
 func (d *draft) deletableVolumes(s *site) []regions.KeptDisk {
 	if slices.Contains(s.state.NotLooked, regions.NotLookedVolumeList) {
-		d.note(s.name + ": no permission to list PersistentVolumes. A retained PV that has no PVC is missed unless the state ConfigMap " +
-			"lists it")
+		d.note(s.name + ": no permission to list PersistentVolumes. quorate finds a retained PV that has no PVC only if the state " +
+			"ConfigMap lists that PV")
 	}
 	var out []regions.KeptDisk
 	for _, disk := range slices.Concat(regions.Aside(s.state), regions.HalfKept(s.state)) {
@@ -20,8 +20,8 @@ func (d *draft) deletableVolumes(s *site) []regions.KeptDisk {
 		case disk.Unverified:
 			d.note(fmt.Sprintf("%s: no permission to read PV %s, so it is not deleted and may still exist", s.name, volume))
 		case disk.Unbound && disk.Reclaim == regions.Retain:
-			d.note(fmt.Sprintf("%s: PV %s is not deleted, because its original reclaim policy is Retain: delete it and its disk manually",
-				s.name, volume))
+			d.note(fmt.Sprintf("%s: PV %s is not deleted, because its original reclaim policy is Retain. Delete the PV and its disk "+
+				"manually", s.name, volume))
 		default:
 			out = append(out, disk)
 		}
@@ -52,12 +52,12 @@ func noteRemovedClusters(pic *picture, d *draft) {
 		for _, disk := range c.Volumes {
 			volumes = append(volumes, regions.InLine(disk.Volume))
 		}
-		what := "it was unreachable at its removal, and may still have PVCs and retained PVs"
+		what := "the cluster was unreachable when it was removed, and may still have PVCs and retained PVs"
 		if len(volumes) > 0 {
-			what = "it had these retained PVs at its removal: " + strings.Join(volumes, ", ")
+			what = "the cluster had these retained PVs when it was removed: " + strings.Join(volumes, ", ")
 		}
 		d.note(fmt.Sprintf("no data is deleted in removed cluster %s (context %s, namespace %s); %s. Run `quorate volumes` now and save "+
-			"the cleanup commands that it prints: after the destroy, quorate can no longer list this cluster's volumes", c.Name,
+			"the cleanup commands that it prints. After the destroy, quorate can no longer list this cluster's volumes", c.Name,
 			ShellWord(regions.InLine(c.Context)), c.Namespace, what))
 	}
 }

@@ -92,7 +92,7 @@ func (d *draft) disksCalled(pic *picture, name string) (found []regions.KeptDisk
 func (d *draft) refuseUnseenDisk(s *site, name string, placed bool) {
 	hint := d.plan.comeBack()
 	if !placed {
-		hint = "include the cluster name (CLUSTER/" + regions.InLine(name) + "); or " + hint
+		hint = "include the cluster name (CLUSTER/" + regions.InLine(name) + "). Alternatively, " + hint
 	}
 	d.refuse(Refusal{
 		Code: "silent-cluster", Cluster: s.name, Hint: hint,

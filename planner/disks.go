@@ -103,7 +103,7 @@ func keepDisks(pic *picture, d *draft) {
 		case len(ids) == 0 || pic.LoseDisk != (regions.ReplicaID{}) || d.plan.Destroys:
 		case taken[s.name] || away:
 			d.refuse(Refusal{
-				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + "; this plan would terminate some of these pods",
+				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". This plan would terminate some of these pods",
 				Hint: wayOn(pic, s, ids),
 			})
 		default:
@@ -240,15 +240,16 @@ func refuseDestroyedDisks(pic *picture, d *draft) {
 		ids := slices.DeleteFunc(s.atRisk(), func(id regions.ReplicaID) bool {
 			retained := IsRetainedByMove(s.state, id)
 			if retained {
-				d.note(fmt.Sprintf("an unfinished operation has deleted the PVC of %s. The PV is retained (see `quorate volumes`), but "+
-					"a reinstalled replica will not mount that PV", id))
+				d.note(fmt.Sprintf("an unfinished operation has deleted the PVC of %s. The PV is retained (see `quorate volumes`). If "+
+					"you reinstall, the replica will not mount that PV", id))
 			}
 			return retained
 		})
 		if len(ids) > 0 {
 			d.refuse(Refusal{
-				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + "; destroy would not preserve this data",
-				Hint: wayOn(pic, s, ids) + ". Alternatively, to delete the data too, add --delete-data " + d.plan.Deployment,
+				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". `quorate destroy` would not preserve this data",
+				Hint: wayOn(pic, s, ids) + ". If you want to delete the data too, run `quorate destroy --delete-data " +
+					d.plan.Deployment + "` instead",
 			})
 		}
 	}

@@ -171,7 +171,7 @@ func (r Drill) refuse(pic *picture, d *draft) {
 
 // refuseOutage refuses to end replicas without which the database has no quorum, unless the operator has agreed to that.
 func refuseOutage(d *draft, what string, replicas []regions.ReplicaID, agreed bool) {
-	const hint = "to proceed and accept an outage, pass --expect-unavailable"
+	const hint = "if you accept an outage, re-run the command with --expect-unavailable"
 	exposure := d.members.Exposure(replicas...)
 	switch {
 	case agreed:

@@ -35,14 +35,15 @@ func Decode(data []byte) (*Plan, error) {
 		return nil, fmt.Errorf("cannot decode plan: %w", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("cannot decode plan: unexpected data after the JSON document")
+		return nil, errors.New("cannot decode plan: unexpected data after the JSON document. Save a new plan with `quorate plan -o FILE`")
 	}
 	major, _, _ := strings.Cut(p.FormatVersion, ".")
 	if major != "1" {
-		return nil, fmt.Errorf("cannot decode plan: unsupported format version %q (this version of quorate reads 1.x)", p.FormatVersion)
+		return nil, fmt.Errorf("cannot decode plan: unsupported format version %q (this version of quorate reads 1.x). Save a new plan "+
+			"with `quorate plan -o FILE`", p.FormatVersion)
 	}
 	if err := checkSteps(p.Steps); err != nil {
-		return nil, fmt.Errorf("cannot decode plan of %s: %w", p.Deployment, err)
+		return nil, fmt.Errorf("the saved plan of %s is invalid: %w. Save a new plan with `quorate plan -o FILE`", p.Deployment, err)
 	}
 	return &p, nil
 }
@@ -54,23 +55,25 @@ func checkSteps(steps []Step) error {
 	for i, s := range steps {
 		switch {
 		case s.ID == "":
-			return fmt.Errorf("step %d has no id", i+1)
+			return fmt.Errorf("step %d has no \"id\" field", i+1)
 		case seen[s.ID]:
-			return fmt.Errorf("step %s appears twice", s.ID)
+			return fmt.Errorf("more than one step has the ID %q", s.ID)
 		case !slices.Contains(Kinds(), s.Kind):
-			return fmt.Errorf("step %s has unknown kind %q", s.ID, s.Kind)
+			return fmt.Errorf("step %q has unknown kind %q", s.ID, s.Kind)
 		case s.Disruptive() && s.Exposure == nil:
-			return fmt.Errorf("step %s disrupts replicas but has no exposure field", s.ID)
+			return fmt.Errorf("step %q takes replicas down, so it must state the remaining fault tolerance, but its \"exposure\" "+
+				"field is missing", s.ID)
 		case s.Exposure != nil && !s.Disruptive() && s.Traits().Replicas != Looks && !s.Traits().Counts:
-			return fmt.Errorf("step %s of kind %s disrupts no replicas but has an exposure field", s.ID, s.Kind)
+			return fmt.Errorf("step %q (kind %q) takes no replicas down, so it must not have an \"exposure\" field (the fault "+
+				"tolerance during a step)", s.ID, s.Kind)
 		}
 		for _, need := range s.Needs {
 			if !seen[need] {
-				return fmt.Errorf("step %s depends on %s, which is not an earlier step", s.ID, need)
+				return fmt.Errorf("step %q depends on step %q, which is missing or does not come before it", s.ID, need)
 			}
 		}
 		if lacks := s.lacks(); lacks != "" {
-			return fmt.Errorf("step %s of kind %s has no %s in its payload", s.ID, s.Kind, lacks)
+			return fmt.Errorf("step %q (kind %q) is missing the required parameter %q", s.ID, s.Kind, lacks)
 		}
 		seen[s.ID] = true
 	}

@@ -162,8 +162,8 @@ func (e Evacuation) leave(replicas []regions.ReplicaID) Step {
 func noteRoom(d *draft, leaving []regions.ReplicaID) {
 	layout := d.members.Layout
 	if left := len(layout.Members) - len(leaving); layout.Model == regions.ModelRanges && left < layout.Voters {
-		d.note(fmt.Sprintf("the database keeps %d copies of its data, but has only %s left: some data stays under-replicated until the "+
-			"region is restored", layout.Voters, replicaCount(left)))
+		d.note(fmt.Sprintf("the database keeps %d copies of its data, but will have only %s left. Some data stays under-replicated "+
+			"until the region is restored", layout.Voters, replicaCount(left)))
 	}
 }
 

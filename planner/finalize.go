@@ -90,8 +90,8 @@ func keepVersion(pic *picture, d *draft) {
 		step := finalizeStep(pic, "finalize-former", "required before the next upgrade")
 		step.Payload.Version = from
 		if away := pic.away(); len(away) > 0 {
-			d.refuseAway(away, step.ID, "the upgrade from "+record.From+" must be finalized before the next upgrade, but quorate cannot "+
-				"verify that the replicas in "+enumerate(away)+" are upgraded")
+			d.refuseAway(away, step.ID, "the upgrade from "+record.From+" must be finalized before the next upgrade. It cannot be "+
+				"finalized now, because quorate cannot verify that the replicas in "+enumerate(away)+" are upgraded")
 		}
 		d.link(step)
 	} else if record == nil && pic.lagsBehind(from) {

@@ -32,7 +32,7 @@ func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
 		return true
 	}
 	set := p.site.name + "/" + p.name
-	danger := fmt.Sprintf("%s manages StatefulSet %s, which this plan deletes and recreates: if %[1]s recreates it first, replicas are "+
+	danger := fmt.Sprintf("%s manages StatefulSet %s, which this plan deletes and recreates. If %[1]s recreates it first, replicas are "+
 		"terminated without a quorum check", controller, set)
 	switch {
 	case pic.GitOpsSuspended:
@@ -42,12 +42,12 @@ func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
 		noteOnce(d, danger+"; "+suspendAdvice(controller))
 	case len(pic.Returns) > 0 || slices.ContainsFunc(pic.pools(), isStatefulSetMissing):
 		d.putOffUntil(step, controller+" manages this StatefulSet, and could terminate replicas while quorate recreates the StatefulSet",
-			"you have suspended GitOps reconciliation (then add --gitops-suspended)")
+			"you have suspended GitOps reconciliation (then run `quorate apply --gitops-suspended`)")
 		return false
 	case !slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Message == danger }):
 		d.refuse(Refusal{
 			Code: "gitops-not-suspended", Cluster: p.site.name, Message: danger,
-			Hint: suspendAdvice(controller) + ", then run `quorate apply --gitops-suspended`",
+			Hint: suspendAdvice(controller) + ". Then run `quorate apply --gitops-suspended`",
 		})
 	}
 	return true
@@ -60,10 +60,11 @@ func isStatefulSetMissing(p *pool) bool {
 
 func suspendAdvice(controller string) string {
 	if controller == "Flux" {
-		return "suspend reconciliation before committing the new size (`flux suspend kustomization NAME`), and never set `force: true`"
+		return "suspend reconciliation with `flux suspend kustomization NAME` before you commit the new volume size. Never set `force: " +
+			"true` in the Flux Kustomization"
 	}
-	return "suspend reconciliation first with `argocd app set NAME --sync-policy manual` (if an ApplicationSet owns the Application, " +
-		"also list /spec/syncPolicy in its ignoreApplicationDifferences)"
+	return "suspend reconciliation first with `argocd app set NAME --sync-policy manual`. If an ApplicationSet owns the Application, " +
+		"also add /spec/syncPolicy to the ApplicationSet's ignoreApplicationDifferences"
 }
 
 func noteOnce(d *draft, text string) {

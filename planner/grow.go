@@ -116,8 +116,8 @@ func remount(pic *picture, d *draft) {
 		}
 	}
 	if done > 0 {
-		d.note("if the CSI driver cannot expand attached volumes, each replica's StatefulSet is deleted and recreated while that " +
-			"replica is stopped; its other pods keep running")
+		d.note("if the CSI driver cannot expand attached volumes, each replica is stopped in turn. Meanwhile, its StatefulSet is " +
+			"deleted and recreated, and the other pods keep running")
 	}
 }
 

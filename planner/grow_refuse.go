@@ -37,13 +37,13 @@ func otherDisks(pic *picture, s *site) []Refusal {
 	refusal := Refusal{Code: "other-disks", Cluster: s.name}
 	switch class, large := s.volumes(regions.OtherClass), s.volumes(regions.TooLarge); {
 	case len(class) > 0:
-		refusal.Message = fmt.Sprintf("%s: the topology sets StorageClass %s, but %s in StorageClass %s: the class of an existing "+
+		refusal.Message = fmt.Sprintf("%s: the topology sets StorageClass %s, but %s in StorageClass %s. The class of an existing "+
 			"volume cannot change", s.name, class[0].Want.Class, claimsAre(class), regions.InLine(class[0].Claim.Class))
-		refusal.Hint = "restore the previous StorageClass, or " + newDisksWay
+		refusal.Hint = "restore the previous StorageClass in the topology. Alternatively, " + newDisksWay
 	case len(large) > 0:
 		refusal.Message = fmt.Sprintf("%s: the topology sets the volume size to %s, but %s larger (up to %s): volumes cannot shrink",
 			s.name, large[0].Want.Size, claimsAre(large), largest(large))
-		refusal.Hint = sizeLine(pic, largest(large), []string{s.name}) + ", or " + newDisksWay
+		refusal.Hint = sizeLine(pic, largest(large), []string{s.name}) + ". Alternatively, " + newDisksWay
 	default:
 		return nil
 	}
@@ -85,8 +85,8 @@ const InfeasibleSizeHint = "set a size in the topology that the driver supports 
 
 // InfeasibleSizeAdvice returns the next step after a CSI driver has rejected a size as infeasible.
 func InfeasibleSizeAdvice() string {
-	return "set a size in the topology that the driver supports and run `quorate apply`. Or fix the driver's error, wait up to five " +
-		"minutes for the resizer to retry, and re-run. Or " + newDisksWay
+	return "set a size in the topology that the driver supports and run `quorate apply`. If you can fix the driver's error instead, " +
+		"re-run the command after the resizer has retried (up to five minutes). If neither is possible, " + newDisksWay
 }
 
 // rejectedResizeHint returns the next step after the API server has rejected the dry run of a PVC patch.
@@ -94,11 +94,11 @@ func rejectedResizeHint(v regions.Volume, answer string) string {
 	switch {
 	case strings.Contains(answer, "can not be less than previous value"): // without the feature gate RecoverVolumeExpansionFailure
 		return fmt.Sprintf("lowering a PVC's request needs Kubernetes 1.32 or later. To retry the expansion, set the size back to %s "+
-			"and fix the driver's error. To stop expanding, set the size to %s. Or %s", regions.InLine(v.Claim.Size),
-			regions.InLine(v.Claim.Capacity), newDisksWay)
+			"and fix the CSI driver's error. To stop expanding, set the size to %s. For any other size, %s",
+			regions.InLine(v.Claim.Size), regions.InLine(v.Claim.Capacity), newDisksWay)
 	case strings.Contains(answer, "must support resize"): // the admission plugin PersistentVolumeClaimResize
 		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + regions.InLine(v.Claim.Class) +
-			"; or " + newDisksWay
+			". Otherwise, " + newDisksWay
 	}
 	return "change the LimitRange, ResourceQuota or admission policy that rejects the request, or set a size that it allows"
 }

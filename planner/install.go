@@ -51,7 +51,7 @@ func correctTemplate(pic *picture, d *draft, p *pool) {
 	release := Step{
 		ID: s.name + "/release/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
 		Summary: "Release the partition in " + s.name + " for the new pod template",
-		Why:     "the database is not initialised yet, so the survival goal does not apply", Disrupts: ready,
+		Why:     "the database is not initialised yet, so restarting its pods cannot cause an outage", Disrupts: ready,
 		Payload: Payload{Pool: p.name, Partition: new(int)},
 	}
 	if release.Disruptive() {

@@ -56,8 +56,8 @@ func refuseLeftClaims(pic *picture, d *draft, s *site) {
 		}
 		claim := regions.InLine(kept.Claim)
 		if !slices.Contains(s.wanted(), kept.Replica) {
-			d.note(fmt.Sprintf("%s: PVC %s of a removed replica still has its original name, so scaling up manually would reuse it",
-				s.name, claim))
+			d.note(fmt.Sprintf("%s: PVC %s of a removed replica still has its original name. If you scale up the StatefulSet manually, "+
+				"the new pod reuses the old data", s.name, claim))
 			continue
 		}
 		d.refuse(Refusal{

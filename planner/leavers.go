@@ -138,11 +138,11 @@ func refuseLeavers(pic *picture, d *draft) {
 func refuseUnknownClusters(pic *picture, d *draft) {
 	dropped := regions.Dropped(pic.wide, pic.answers)
 	for _, name := range slices.Sorted(maps.Keys(dropped)) {
-		hint := "add the cluster back to the topology and run `quorate apply`, then remove the cluster again. The state ConfigMaps " +
-			"currently disagree on its context or namespace"
+		hint := "the state ConfigMaps disagree on this cluster's context or namespace. Add the cluster back to the topology and run " +
+			"`quorate apply`. Then remove the cluster again"
 		if i := slices.IndexFunc(pic.answers, func(s regions.ClusterState) bool { return s.UID != "" && s.UID == dropped[name] }); i >= 0 {
-			hint = fmt.Sprintf("the topology calls this cluster %s: rename it back to %s, because the replicas' DNS names contain the "+
-				"cluster name", pic.answers[i].Cluster, name)
+			hint = fmt.Sprintf("the topology now calls this cluster \"%s\". Rename it back to \"%s\", because the replicas' DNS names "+
+				"contain the cluster name", pic.answers[i].Cluster, name)
 		}
 		d.refuse(Refusal{
 			Code: codeDropped, Cluster: name, Hint: hint,
@@ -189,7 +189,7 @@ func refuseLoosePods(_ *picture, d *draft, s *site) {
 	if i := slices.IndexFunc(s.state.Pods, func(pod regions.PodState) bool { return pod.Loose != nil && !pod.Terminating }); i >= 0 {
 		d.refuse(Refusal{
 			Code: "set-gone", Cluster: s.name, Message: fmt.Sprintf("pod %s is orphaned: it has no StatefulSet", s.state.Pods[i].ID),
-			Hint: putBack(s.name) + " and apply to recreate the StatefulSet; then remove the cluster again",
+			Hint: putBack(s.name) + " and run `quorate apply` to recreate the StatefulSet. Then remove the cluster again",
 		})
 	}
 }

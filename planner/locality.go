@@ -35,7 +35,7 @@ func checkLocality(pic *picture, d *draft, s *site) {
 		d.refuse(Refusal{
 			Code: "zone-label-missing", Cluster: s.name,
 			Message: fmt.Sprintf("%s: nodes without label topology.kubernetes.io/zone: %s", s.name, strings.Join(unlabelled, ", ")),
-			Hint:    "label the nodes: a replica on an unlabelled node would start without an availability zone",
+			Hint:    "add this label to the nodes. A replica on an unlabelled node would start without an availability zone",
 		})
 	}
 	noteZones(d, s)
@@ -72,18 +72,19 @@ func checkZoneCopy(d *draft, s *site) {
 			Hint: "enable the feature gate and the admission plugin in the API server, or " + s.otherLocality(),
 		})
 	case state.ZoneCopyUnknown != "":
-		d.note(fmt.Sprintf("%s: cannot determine whether the API server copies node zone labels to pods (%s); Kubernetes %s and later "+
-			"does, unless feature gate PodTopologyLabelsAdmission is disabled", s.name, state.ZoneCopyUnknown, regions.ZoneCopyVersion))
+		d.note(fmt.Sprintf("%s: cannot determine whether the API server copies node zone labels to pods (%s). Kubernetes %s and later "+
+			"copies them, unless feature gate PodTopologyLabelsAdmission is disabled", s.name, state.ZoneCopyUnknown,
+			regions.ZoneCopyVersion))
 	}
 }
 
 // otherLocality says what to write instead of podLabel.
 func (s *site) otherLocality() string {
 	if s.state.Record.Exists || len(s.state.StatefulSets) > 0 {
-		return "set `locality.zone: none` (statefulSetPerZone would rename every pod, so it can only be chosen before the first " +
-			"installation)"
+		return "set `locality.zone: none` in the topology"
 	}
-	return "set locality: {zone: statefulSetPerZone} before the first installation: it determines the pod names and cannot be changed later"
+	return "set `locality.zone: statefulSetPerZone` in the topology. This setting determines the pod names, so it cannot be changed " +
+		"after installation"
 }
 
 func noteZones(d *draft, s *site) {
@@ -106,7 +107,7 @@ func noteZonesWithoutNodes(pic *picture, d *draft, s *site) {
 	}
 	for _, size := range pic.Topology.Pools(s.cluster) {
 		if size.Replicas > 0 && !s.hasNodeIn(size.Zone) {
-			d.note(fmt.Sprintf("%s: no node has label topology.kubernetes.io/zone=%s, which the pods of StatefulSet %s require: %s "+
+			d.note(fmt.Sprintf("%s: no node has label topology.kubernetes.io/zone=%s, which the pods of StatefulSet %s require. %s "+
 				"Pending until a node has that label", s.name, size.Zone, size.Name, waits(size.Replicas)))
 		}
 	}

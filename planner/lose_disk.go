@@ -134,7 +134,8 @@ func refuseLosing(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 			Hint:    "retain the PV first: `" + retainCommand(s, kept) + "`; then re-run the command",
 		})
 	case len(kept) > 0:
-		d.note("no permission to read PVs: make sure that this replica's PV is retained before you continue: `" + retainCommand(s,
-			kept) + "`")
+		d.note("no permission to read PVs, so quorate cannot check that this replica's PV is retained. Before you continue, run `" +
+			retainCommand(s,
+				kept) + "`")
 	}
 }

@@ -100,11 +100,11 @@ func sourceOf(pic *picture, s *site, f manifest.Finding) string {
 func refusalHint(d *draft, f manifest.Finding) string {
 	switch f.Code {
 	case regions.CodeDataNotOnPVC:
-		return f.Hint + ". If this is deliberate, pass " + manifest.SkipDataChecksFlag
+		return f.Hint + ". If your configuration is intentional, re-run with " + manifest.SkipDataChecksFlag
 	case regions.CodePlacementWeakened:
 		g := d.plan.Promise.Guaranteed
-		return fmt.Sprintf("%s. If this is deliberate, lower the survival goal to survive: {failure: %s, whileUpdating: %s}", f.Hint,
-			g.Failure, g.WhileUpdating)
+		return fmt.Sprintf("%s. If your configuration is intentional, lower the survival goal to `survive: {failure: %s, whileUpdating: "+
+			"%s}`", f.Hint, g.Failure, g.WhileUpdating)
 	}
 	return f.Hint
 }

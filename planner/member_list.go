@@ -84,7 +84,7 @@ func listStep(pic *picture, d *draft, s *site) (Step, bool) {
 		step.Payload.Reported = true
 	case !list.Open():
 		step.Summary, step.Why = "Write the member list in "+s.name+" with bootstrap disabled",
-			"pods need this ConfigMap to start; it keeps replicas with empty volumes from starting"
+			"pods need this ConfigMap to start; with bootstrap disabled, a replica with an empty volume does not start"
 	}
 	d.listed[s] = step.ID
 	return step, true
@@ -120,8 +120,8 @@ func refuseOtherFounders(pic *picture, d *draft) {
 		return
 	}
 	if !pic.founds() {
-		d.note("no new database is bootstrapped, because existing volumes may contain one: the replicas start with the data on those " +
-			"volumes. If the volumes are empty, run `quorate destroy --delete-data " + d.plan.Deployment + "` and install again")
+		d.note("existing volumes may contain a database, so the replicas start from those volumes and no new database is bootstrapped. " +
+			"If the volumes are empty, run `quorate destroy --delete-data " + d.plan.Deployment + "` and install again")
 		return
 	}
 	wanted := slices.SortedFunc(slices.Values(pic.wanted()), regions.ReplicaID.Compare)
@@ -152,7 +152,8 @@ func (p *pool) readsList(deployment string) bool {
 func offerDynamic(pic *picture, d *draft) {
 	if pic.Topology.DeclaresMembers() && slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.readsList(d.plan.Deployment) }) {
 		d.note("the deployment runs with " + dynamicLine + ", but this plan reverts to static membership. Replicas with empty volumes " +
-			"could then bootstrap a second database. Unless this is intended, add " + dynamicLine + " under spec and apply")
+			"could then bootstrap a second database. To keep dynamic membership, add " + dynamicLine + " under spec and run `quorate " +
+			"apply`")
 		return
 	}
 	if pic.Topology.DeclaresMembers() && pic.Topology.Spec.Base == "" && !pic.GoesBack && len(d.plan.Refusals) == 0 &&

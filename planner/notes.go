@@ -57,8 +57,8 @@ func noteOrdered(pic *picture, d *draft) {
 			}
 			noted[p.name] = true
 			d.note(fmt.Sprintf("StatefulSet %s starts each pod only after the previous pod is ready (podManagementPolicy OrderedReady, "+
-				"the default). If readiness requires a quorum across clusters, no pod will ever become ready: set podManagementPolicy: "+
-				"Parallel now, because it cannot be changed after installation", p.name))
+				"the default). If readiness requires a quorum across clusters, no pod will ever become ready. Set `podManagementPolicy: "+
+				"Parallel` now, because the field cannot be changed after installation", p.name))
 		}
 	}
 }

@@ -39,7 +39,8 @@ func noteStrange(d *draft, s *site, refs []regions.ObjectRef) {
 		if ref.Namespace != "" {
 			where = "is in namespace " + ref.Namespace
 		}
-		d.note(fmt.Sprintf("%s: %s is listed in the state ConfigMap but is not in the overlay. It is not deleted, because it %s. Delete "+
-			"it manually if it is unused. The next change removes its entry from the state ConfigMap", s.name, ref, where))
+		d.note(fmt.Sprintf("%s: %s is listed in the state ConfigMap but is not in the overlay. quorate does not delete the object, "+
+			"because it %s. If the object is unused, delete it manually. The next change removes its entry from the state ConfigMap",
+			s.name, ref, where))
 	}
 }

@@ -57,7 +57,7 @@ func lackedNode(state regions.ClusterState, id regions.ReplicaID, updated bool) 
 }
 
 // expectNodes is the hint for that case.
-const expectNodes = "uncordon or add a node; if an autoscaler adds nodes on demand, pass --expect-nodes"
+const expectNodes = "uncordon or add a node. If an autoscaler adds nodes on demand, re-run the command with --expect-nodes"
 
 // awaitNodes notes which steps will wait for a node. A drill begins only if all its replicas have one.
 func awaitNodes(pic *picture, d *draft) {
@@ -70,8 +70,8 @@ func awaitNodes(pic *picture, d *draft) {
 			case step.Traits().Calm:
 				d.refuse(Refusal{
 					Code: "no-node", Step: step.ID, Hint: expectNodes,
-					Message: fmt.Sprintf("a drill requires that its pods can be rescheduled, but step \"%s\" would wait for %s",
-						step.Summary, lacked),
+					Message: fmt.Sprintf("a drill can start only if the pods that it stops can be rescheduled. Step \"%s\" would have "+
+						"to wait for %s", step.Summary, lacked),
 				})
 			default:
 				waits = true

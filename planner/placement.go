@@ -96,8 +96,8 @@ func noteRules(pic *picture, d *draft) {
 	}
 	for _, rule := range pic.Replication {
 		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !isRaised(pic, rule) {
-			d.note(fmt.Sprintf("%s has its own replication setting of %s, while survive.voters is %d: quorate does not change that "+
-				"setting", regions.InLine(rule.Of), count(rule.Voters, "voter"), want))
+			d.note(fmt.Sprintf("%s has its own replication setting of %s, which differs from survive.voters (%d). quorate does not "+
+				"change that setting", regions.InLine(rule.Of), count(rule.Voters, "voter"), want))
 		}
 	}
 	if pic.Placing == nil && PlacementAsks(pic.Input) != nil {

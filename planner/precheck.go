@@ -39,7 +39,7 @@ func precheckRefusal(pic *picture, plan *Plan, s *site, writes []regions.Planned
 		return Refusal{Code: code, Cluster: s.name, Message: s.name + ": " + message, Hint: hint}
 	}
 	if denial := firstDenial(result, writes); denial != "" {
-		hint := "have the admission policy or webhook allow this write, then re-run the command"
+		hint := "change the admission policy or webhook to allow this write, then re-run the command"
 		if firstDenial(result, slices.DeleteFunc(slices.Clone(writes), isControllerWrite)) == "" {
 			hint += ". If the policy denies only your user and allows the StatefulSet controller, re-run with --skip-controller-checks"
 		}
@@ -127,7 +127,7 @@ func retentionRefusal(pic *picture, s *site) *Refusal {
 	}
 	switch {
 	case denial != "":
-		refusal.Code, refusal.Hint = codeWriteDenied, "have the admission policy or webhook allow this write"
+		refusal.Code, refusal.Hint = codeWriteDenied, "change the admission policy or webhook to allow this write"
 	case exceeded != "":
 		refusal.Code, refusal.Hint = "no-room", "raise the quota"
 	default:

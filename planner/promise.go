@@ -110,7 +110,8 @@ func (d *draft) keepsPromise(s Step) bool {
 	reason := BreaksPromise(*s.Exposure, d.plan.PromisedMeanwhile())
 	switch {
 	case unknown && silent != "":
-		d.putOff(s, "cannot determine whether the database stays available during this step without "+silent)
+		d.putOff(s, "cannot determine whether the database stays available during this step, because the replicas in "+silent+
+			" count as down")
 		return false
 	case unknown, reason == "":
 		return true
@@ -134,14 +135,15 @@ func (d *draft) promiseHint(e regions.Exposure) string {
 	case found && weakest.Placing != nil:
 		return "run `quorate apply` first, which waits until the data is replicated across regions; `quorate status` shows the progress"
 	case found && weakest.OneRegion:
-		return "configure the database to replicate " + weakest.Of + " across regions, or lower survive.whileUpdating"
+		return "configure the database to replicate " + weakest.Of + " across regions, or lower survive.whileUpdating in the topology"
 	case found:
-		return "in the database, raise the number of voters of " + weakest.Of + " to match survive.voters, or lower " +
+		return "in the database, raise the number of voters of " + weakest.Of + " to match survive.voters. Alternatively, lower " +
 			"survive.whileUpdating in the topology"
 	case d.grows:
-		return "scale up in a separate run first (this plan adds the new replicas only after this step), or lower survive.whileUpdating"
+		return "add the new replicas first, in a separate `quorate apply` without the other changes. Alternatively, lower " +
+			"survive.whileUpdating in the topology"
 	}
-	return "lower survive.whileUpdating, or add replicas or regions"
+	return "lower survive.whileUpdating in the topology, or add replicas or regions"
 }
 
 // weakestText names the database's own rule with the weakest guarantee, if it is weaker than the topology declares.

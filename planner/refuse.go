@@ -55,11 +55,11 @@ func NoNameServer(t *regions.Topology) (Refusal, bool) {
 	}
 	return Refusal{
 		Code: "no-authority",
-		Message: "the replicas' DNS names would not resolve after this run: the topology configures no DNS server " +
-			"(spec.dns.authorities), and the clusters are not a sandbox",
-		Hint: "configure one of these: (1) a DNS server in every cluster (spec.dns.publish.serve.inCluster); (2) dynamic updates to " +
-			"your own DNS server (spec.dns.publish.rfc2136); (3) `quorate dns serve` on a host that the pods can reach, with its " +
-			"address in spec.dns.authorities",
+		Message: "the replicas' DNS names would not resolve after this run, because the topology configures no DNS server " +
+			"(spec.dns.authorities)",
+		Hint: "configure a DNS server. To run one in every cluster, set spec.dns.publish.serve.inCluster. To send dynamic updates to " +
+			"your own DNS server, set spec.dns.publish.rfc2136. To run `quorate dns serve` on a host that the pods can reach, list that " +
+			"host's address in spec.dns.authorities",
 	}, true
 }
 
@@ -134,8 +134,8 @@ func refuseOnDelete(_ *picture, d *draft, s *site) {
 		d.refuse(Refusal{
 			Code: "update-strategy", Cluster: s.name,
 			Message: fmt.Sprintf("%s: StatefulSet %s has updateStrategy OnDelete", s.name, p.name),
-			Hint: fmt.Sprintf("quorate needs RollingUpdate with a partition; set both at once: kubectl --context %s -n %s patch "+
-				"statefulset %s --type merge -p "+
+			Hint: fmt.Sprintf("quorate needs updateStrategy RollingUpdate with a rolling-update partition. Set both in one patch: "+
+				"kubectl --context %s -n %s patch statefulset %s --type merge -p "+
 				"'{\"spec\":{\"updateStrategy\":{\"type\":\"RollingUpdate\",\"rollingUpdate\":{\"partition\":%d}}}}'",
 				s.cluster.Context, s.cluster.Namespace, p.name, p.live.Replicas),
 		})

@@ -34,13 +34,14 @@ func refuseTakenBack(pic *picture, d *draft) {
 		d.refuse(Refusal{
 			Code:    "taken-back",
 			Message: fmt.Sprintf("run %s started to roll back these pod templates, but did not finish", run.ID),
-			Hint:    "resume the rollback: quorate rollback; or retry the same pod templates: quorate apply --reapply",
+			Hint:    "to resume the rollback, run `quorate rollback`. To retry the same pod templates, run `quorate apply --reapply`",
 		})
 	default:
 		d.refuse(Refusal{
 			Code:    "taken-back",
-			Message: fmt.Sprintf("run %s rolled back these pod templates", run.ID),
-			Hint:    "fix the cause in the topology (for example the image); or retry the same pod templates: quorate apply --reapply",
+			Message: fmt.Sprintf("this plan would re-apply pod templates that run %s rolled back", run.ID),
+			Hint: "fix the cause in the topology (for example the image). To retry the same pod templates instead, run `quorate " +
+				"apply --reapply`",
 		})
 	}
 }

@@ -34,8 +34,8 @@ func refuseScaleIn(pic *picture, d *draft, s *site) {
 				Code: "scale-in", Cluster: s.name,
 				Message: fmt.Sprintf("%s: StatefulSet %s has PVCs for %s, but the topology specifies %d", s.name, p.name,
 					replicaCount(p.members), p.want),
-				Hint: fmt.Sprintf("set the replica count back to %d in the topology, so that quorate recreates the missing replicas. "+
-					"Only if the data of these replicas was permanently moved elsewhere, delete their PVCs instead: %s", p.members,
+				Hint: fmt.Sprintf("set the replica count back to %d in the topology, so that quorate recreates the missing replicas. If "+
+					"you are sure that their data was permanently moved elsewhere, delete their PVCs instead: %s", p.members,
 					strings.Join(p.claimsFrom(p.want), ", ")),
 			})
 		}
@@ -50,7 +50,7 @@ func (pic *picture) whyNoRemoval() string {
 	case pic.Topology.DeclaresMembers():
 		return "to remove replicas, add " + dynamicLine + " under spec"
 	case pic.canMove():
-		return "the replica count was changed outside quorate: run `quorate apply` with the live replica count first, then scale down"
+		return "the replica count was changed outside quorate. Run `quorate apply` with the live replica count first, then scale down"
 	}
 	return "quorate cannot scale down this database, because it cannot decommission members or move their data"
 }
@@ -74,9 +74,9 @@ func adoptionHint(pic *picture, p *pool) string {
 	if pic.canMove() {
 		return fmt.Sprintf("set `%s` for %s and apply. To remove the extra replicas, lower the count again afterwards", edit, place)
 	}
-	return fmt.Sprintf("to keep the extra replicas, set `%s` for %s and apply. Only if the extra replicas never joined the database, "+
-		"remove them instead: kubectl --context %s -n %s scale statefulset %s --replicas=%d%s", edit, place,
-		ShellWord(s.cluster.Context), s.cluster.Namespace, p.name, p.want, claims)
+	return fmt.Sprintf("to keep the extra replicas, set `%s` for %s and run `quorate apply`. If you are sure that the extra replicas "+
+		"never joined the database, you can remove them instead: kubectl --context %s -n %s scale statefulset %s --replicas=%d%s", edit,
+		place, ShellWord(s.cluster.Context), s.cluster.Namespace, p.name, p.want, claims)
 }
 
 // noteHistory says which replicas were lost or removed by hand: the plan brings them back.
@@ -123,8 +123,9 @@ func checkNotLooked(pic *picture, d *draft, s *site) {
 	}
 	d.refuse(Refusal{
 		Code: "cannot-look-elsewhere", Cluster: s.name,
-		Message: fmt.Sprintf("%s: namespace %s has no state ConfigMap for %s, and quorate cannot check the other namespaces: installing "+
-			"could create a second database", s.name, s.cluster.Namespace, d.plan.Deployment),
+		Message: fmt.Sprintf("%s: namespace %s has no state ConfigMap for %s, and quorate cannot check the other namespaces. If the "+
+			"database already runs in another namespace, installing would create a second database", s.name, s.cluster.Namespace,
+			d.plan.Deployment),
 		Hint: "run the first installation with permission to list ConfigMaps in all namespaces",
 	})
 }
@@ -142,9 +143,9 @@ func refuseUnfinishedInit(pic *picture, d *draft, p *pool) bool {
 		Code: "init-unfinished", Cluster: s.name,
 		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. Run %q may have finished initialising the database "+
 			"in %s, so the volumes may hold data", s.name, p.name, run, replica),
-		Hint: fmt.Sprintf("restore the previous pod template and apply to finish the initialisation, then change the template. Only "+
-			"if the log of %s shows that nothing was initialised, you can instead remove intentRun and intentReplica from database.json "+
-			"in ConfigMap %s in every cluster", replica, regions.RecordName(d.plan.Deployment)),
+		Hint: fmt.Sprintf("restore the previous pod template and run `quorate apply` to finish the initialisation. Then change the "+
+			"template. If the log of %s proves that nothing was initialised, you can instead edit ConfigMap %s in every cluster: remove "+
+			"the fields \"intentRun\" and \"intentReplica\" from database.json", replica, regions.RecordName(d.plan.Deployment)),
 	})
 	return true
 }

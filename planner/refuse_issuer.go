@@ -43,16 +43,16 @@ func issuerIn(t *regions.Topology, s *site, template map[string]any) string {
 
 func otherIssuer(pic *picture, deployment, cluster, now string) Refusal {
 	wanted := pic.Topology.Spec.TLS.Mode
-	hint := fmt.Sprintf("keep tls.mode: %s. To use a different CA, install a new deployment under another name and migrate the data "+
+	hint := fmt.Sprintf("keep `tls.mode: %s`. To use a different CA, install a new deployment under another name and migrate the data "+
 		"with a backup", now)
 	if pic.Profile.Certificates.Optional {
-		hint = fmt.Sprintf("migrate in four stages, which temporarily disables TLS. After each stage, run `quorate apply` and update "+
-			"all clients. Under spec.tls, set (1) mode: %s with certificates: %s; (2) mode: disabled; (3) mode: %s with certificates: "+
-			"%s; (4) your final settings", now, regions.CertificatesOptional, wanted, regions.CertificatesOptional)
+		hint = fmt.Sprintf("migrate in four stages; TLS is disabled during part of the migration. After each stage, run `quorate apply` "+
+			"and update all clients. Under spec.tls, set (1) `mode: %s` with `certificates: %s`; (2) `mode: disabled`; (3) `mode: %s` "+
+			"with `certificates: %s`; (4) your final settings", now, regions.CertificatesOptional, wanted, regions.CertificatesOptional)
 	}
 	return Refusal{
 		Code: "issuer-changed", Cluster: cluster, Hint: hint,
-		Message: fmt.Sprintf("%s: the replicas of %s have certificates from tls.mode: %s, but the topology sets mode: %s. Replicas with "+
-			"certificates from different CAs reject each other", cluster, deployment, now, wanted),
+		Message: fmt.Sprintf("%s: the replicas of %s have certificates from `tls.mode: %s`, but the topology sets `tls.mode: %s`. "+
+			"Replicas with certificates from different CAs reject each other", cluster, deployment, now, wanted),
 	}
 }

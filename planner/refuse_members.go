@@ -63,8 +63,8 @@ func refuseEmptiedMembers(pic *picture, d *draft, s *site) {
 	for _, p := range s.pools {
 		if pic.initialised && p.deleted() {
 			what = fmt.Sprintf("%s: StatefulSet %s and its PVCs were deleted", s.name, p.name)
-			hint = fmt.Sprintf(". Only if none of the StatefulSet's replicas ever started, you can instead remove the StatefulSet from "+
-				"inventory.json in ConfigMap %s", regions.RecordName(d.plan.Deployment))
+			hint = fmt.Sprintf(". If you are sure that none of the StatefulSet's replicas ever started, you can instead remove the "+
+				"StatefulSet from inventory.json in ConfigMap %s", regions.RecordName(d.plan.Deployment))
 		}
 	}
 	if what == "" {
@@ -72,10 +72,10 @@ func refuseEmptiedMembers(pic *picture, d *draft, s *site) {
 	}
 	d.refuse(Refusal{
 		Code: "member-lost-its-data", Cluster: s.name,
-		Message: fmt.Sprintf("%s: its members cannot restart without their data, because they would vote again under their old member "+
+		Message: fmt.Sprintf("%s. Its members cannot restart without their data, because they would vote again under their old member "+
 			"IDs", what),
-		Hint: "restore the volumes. If that is not possible, add " + dynamicLine + " under spec, apply, and run `quorate replace` for " +
-			"each member" + hint,
+		Hint: "restore the volumes. If that is not possible, add " + dynamicLine + " under spec and run `quorate apply`. Then run " +
+			"`quorate replace` for each member" + hint,
 	})
 }
 

@@ -42,7 +42,7 @@ func refuseMovedZone(pic *picture, d *draft, s *site) {
 		Code: "zone-changed", Cluster: s.name,
 		Message: fmt.Sprintf("%s: the replicas of %s address each other in DNS zone %s, but the topology now specifies %s", s.name,
 			d.plan.Deployment, recorded, wanted),
-		Hint: "restore the previous DNS zone in the topology. If the zone changed, the DNS names of some replicas would not resolve " +
+		Hint: "restore the previous DNS zone in the topology. Changing the zone would leave some replicas with unresolvable DNS names " +
 			"during the rolling update",
 	})
 }
@@ -106,8 +106,8 @@ func refuseNeighbours(pic *picture, d *draft, s *site) {
 			Code: "other-deployment", Cluster: s.name,
 			Message: fmt.Sprintf("%s: cannot install %q: deployment %q (namespace %s) already uses %s", s.name, d.plan.Deployment,
 				n.Deployment, n.Namespace, shared),
-			Hint: "if you renamed the deployment, restore the previous metadata.name; a second deployment needs its own namespace " +
-				"and DNS zone",
+			Hint: "if you renamed the deployment, restore the previous metadata.name. If you want a second deployment, give it its own " +
+				"namespace and DNS zone",
 		})
 	}
 }

@@ -113,9 +113,9 @@ func uniqueNames(t *regions.Topology, id regions.ReplicaID) string {
 		return "use `quorate adopt --into` to generate a topology that first gives the running replicas unique names in the DNS zone"
 	}
 	zone := t.Spec.DNS.Zone
-	hint := fmt.Sprintf("make every replica, including those already running, advertise its name in the DNS zone, such as %s.%s.%s. Use "+
-		"$(POD_NAME).$(CLUSTER).%s as the hostname in the manifests of spec.base. Set the CLUSTER variable in each cluster's patches",
-		id.Pod(), id.Cluster, zone, zone)
+	hint := fmt.Sprintf("give every replica, including those already running, a unique hostname in the DNS zone, such as %s.%s.%s. In "+
+		"the manifests of spec.base, advertise $(POD_NAME).$(CLUSTER).%s as the hostname. Set the CLUSTER variable in each cluster's "+
+		"patches", id.Pod(), id.Cluster, zone, zone)
 	if t.Spec.Advertised != "" {
 		hint += "; then remove spec.advertised"
 	}

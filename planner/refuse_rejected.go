@@ -73,7 +73,7 @@ func recreateHint(pic *picture, s *site, ref regions.ObjectRef) string {
 			commands = append(commands, kubectl+"pvc "+strings.Join(claims, " "))
 		}
 	}
-	return "; or, since there is no database yet, delete the StatefulSet and its PVCs so that apply recreates them: " +
+	return ". No database exists yet, so you can instead delete the StatefulSet and its PVCs, and `quorate apply` recreates them: " +
 		strings.Join(commands, "; ")
 }
 
@@ -89,8 +89,8 @@ func refusedHint(c regions.Cluster, o regions.ObjectState) string {
 }
 
 // jobHint says what to do about the changed pod template of a Job that exists.
-const jobHint = "restore the previous pod template, or rename the Job: a Job's pod template is immutable. After a rename, the new Job " +
-	"runs and the old Job is deleted"
+const jobHint = "restore the previous pod template, because a Job's pod template is immutable. Alternatively, rename the Job; the new " +
+	"Job then runs and the old Job is deleted"
 
 func fieldsText(fields []FieldChange) string {
 	if len(fields) == 1 {
@@ -135,6 +135,7 @@ func immutableHint(c regions.Cluster, ref regions.ObjectRef) string {
 	case hasData(ref):
 		return "restore the previous value"
 	}
-	return fmt.Sprintf("restore the previous value; or, if %s can be briefly unavailable, delete it so that apply recreates it: kubectl "+
-		"--context %s -n %s delete %s %s", ref, ShellWord(c.Context), ref.Namespace, strings.ToLower(ref.Kind), ref.Name)
+	return fmt.Sprintf("restore the previous value. If %s can be briefly unavailable, you can instead delete it, and `quorate apply` "+
+		"recreates it: kubectl --context %s -n %s delete %s %s", ref, ShellWord(c.Context), ref.Namespace, strings.ToLower(ref.Kind),
+		ref.Name)
 }

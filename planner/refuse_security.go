@@ -29,7 +29,7 @@ func refuseChangedSecurity(pic *picture, d *draft, s *site) {
 func securityChanged(pic *picture, deployment, cluster string) Refusal {
 	mode := pic.Topology.Spec.TLS.Mode
 	now, hint := "run without TLS, but the topology enables it",
-		"set tls: {mode: disabled}; to enable TLS, install a new deployment under another name and migrate the data with a backup"
+		"set `tls: {mode: disabled}`. To enable TLS, install a new deployment under another name and migrate the data with a backup"
 	if !pic.Topology.Secure() {
 		now, hint = "use TLS, but the topology disables it", "set tls: {mode: "+regions.TLSBuiltin+"}"
 	}

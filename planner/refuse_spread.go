@@ -21,8 +21,8 @@ func refuseHalfRenamed(pic *picture, d *draft) {
 	default:
 		d.refuse(Refusal{
 			Code: "not-spread", Cluster: left[0].Cluster,
-			Message: joinIDs(left) + " cannot be restarted now to switch to a hostname in the DNS zone. No new replica can join until " +
-				"that restart is done",
+			Message: "no new replica can join until " + joinIDs(left) + " can be restarted with a hostname in the DNS zone. That " +
+				"restart is not possible now",
 			Hint: "resolve the cause of the deferred steps, then re-run the command",
 		})
 	}

@@ -44,7 +44,7 @@ func handBack(pic *picture, d *draft, p *pool) {
 		ids := s.atRisk()
 		d.refuse(Refusal{
 			Code: codeDiskGoes, Cluster: name, Hint: wayOn(pic, s, ids),
-			Message: s.goingText(ids) + "; after a release, Kubernetes would restart these pods whenever the pod template changes",
+			Message: s.goingText(ids) + ". After `quorate release`, Kubernetes would restart these pods whenever the pod template changes",
 		})
 		return
 	case pending(p) != "":

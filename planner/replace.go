@@ -52,8 +52,8 @@ func (r replacement) plan(d *draft) {
 	}
 	if r.earlier != nil && r.earlier.Ended {
 		if !r.among {
-			d.note(r.id().String() + " was already replaced, so this run only verifies it; to replace it again, re-run the command " +
-				"afterwards")
+			d.note(r.id().String() + " was already replaced, so this run only verifies the replacement. To replace the replica again, " +
+				"re-run the command afterwards")
 		}
 		d.link(r.step(KindWait, "back", "Wait for "+r.id().String()+" to become ready", ConditionReady))
 		r.check(d)
@@ -194,7 +194,8 @@ func (r replacement) renew(d *draft) {
 	}
 	d.recovered(r.id())
 	if !r.Profile.Members.CanRemove() {
-		d.note("quorate cannot decommission members of this database: if the old member must be removed, remove it manually afterwards")
+		d.note("quorate cannot decommission members of this database. If the database still lists the old member afterwards, remove " +
+			"that member manually")
 		return
 	}
 	step := r.removeStep()

@@ -85,9 +85,10 @@ func (r replacement) newTemplateHint() string {
 	if listed || r.pool.serves(r.ordinal) || r.ordinal >= set.Replicas-1 && !removed {
 		return "run `quorate apply` first to remove the static member list from the pod template"
 	}
-	return fmt.Sprintf("make the replica's next pod use the latest template: `kubectl --context %s -n %s patch statefulset %s --type "+
-		"merge -p '{\"spec\":{\"updateStrategy\":{\"type\":\"OnDelete\",\"rollingUpdate\":null}}}'`. Then re-run this command. "+
-		"Afterwards, run `quorate apply` and follow its instructions", ShellWord(s.cluster.Context), s.cluster.Namespace, set.Name)
+	return fmt.Sprintf("switch the StatefulSet to updateStrategy OnDelete, so that the replica's next pod uses the latest template: "+
+		"`kubectl --context %s -n %s patch statefulset %s --type merge -p "+
+		"'{\"spec\":{\"updateStrategy\":{\"type\":\"OnDelete\",\"rollingUpdate\":null}}}'`. Then re-run this command. Afterwards, run "+
+		"`quorate apply` and follow its instructions", ShellWord(s.cluster.Context), s.cluster.Namespace, set.Name)
 }
 
 // refuseMissing refuses if no StatefulSet would make the replica's pod. Of a database with a list, the next one that is missing is
@@ -145,7 +146,7 @@ func (r replacement) refuseDenied(d *draft) {
 		if r.LeaveClaims {
 			return
 		}
-		refusal.Hint += "; or, if the replica's current volume is empty, pass --keep-pvc-names"
+		refusal.Hint += ". If the replica's current volume is empty, you can instead re-run the command with --keep-pvc-names"
 	}
 	d.refuse(refusal)
 }
@@ -166,13 +167,13 @@ func (r replacement) refuseNoQuorum(d *draft) {
 	}
 	switch {
 	case !listed && model != regions.ModelNone:
-		refusal.Hint += "; if most volumes are lost, restore from a backup"
+		refusal.Hint += ". If a majority of the volumes are lost, restore from a backup"
 	case r.DeclaredLost == id, !slices.ContainsFunc(r.claimsToDiscard(), MayBeIntact):
 		return
 	default:
 		refusal.Message = fmt.Sprintf("the database has no quorum, and the volume of %s may hold data needed to regain it; these replicas "+
 			"are down: %s", id, enumerate((calm{}).down(r.picture, d)))
-		refusal.Hint += fmt.Sprintf("; if that volume is certainly lost: quorate replace %s --declare-lost %s", id, id)
+		refusal.Hint += fmt.Sprintf(". If you are sure that the volume is lost, run: quorate replace %s --declare-lost %s", id, id)
 	}
 	d.refuse(refusal)
 }

@@ -62,7 +62,8 @@ func (now *round) refuseOthers(pic *picture, d *draft) {
 		}
 		d.refuse(Refusal{
 			Code: codeUnfinished, Cluster: s.name, Message: "an earlier `" + restartCommand(other.Scope) + "` has not finished",
-			Hint: "finish it with `" + restartCommand(other.Scope) + "`, or add --abandon-previous to abandon it",
+			Hint: "finish it with `" + restartCommand(other.Scope) + "`. To abandon the earlier restart instead, re-run this command " +
+				"with --abandon-previous",
 		})
 	}
 }
@@ -113,8 +114,8 @@ func (now *round) refuseChanged(pic *picture, d *draft) {
 			}
 			hint := "finish the update first: quorate apply"
 			if p.released() {
-				hint = "wait until the StatefulSet controller has updated all replicas. Alternatively, pin the partition with `quorate " +
-					"release --undo " + p.site.name + "`, then finish the update: quorate apply"
+				hint = "wait until the StatefulSet controller has updated all replicas. To have quorate finish the update instead, run " +
+					"`quorate release --undo " + p.site.name + "`, then `quorate apply`"
 			}
 			d.refuse(Refusal{Code: "update-pending", Cluster: p.site.name, Message: reason, Hint: hint})
 			break

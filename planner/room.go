@@ -21,7 +21,8 @@ type Room struct {
 func refuseNoRoom(pic *picture, d *draft, leaving []regions.ReplicaID, agreed bool) {
 	if !agreed {
 		refuseWithoutRoom(pic, d, leaving, stayers{
-			"the other regions", "the replicas in the other regions", "pass --expect-unavailable to accept an outage",
+			"the other regions", "the replicas in the other regions", "accept an outage by re-running the command with " +
+				"--expect-unavailable",
 		})
 	}
 }
@@ -58,7 +59,7 @@ func (r Room) refuseData(d *draft, leaving []string, who stayers) {
 			Code: "no-room",
 			Message: fmt.Sprintf("the database would copy %s to %s, but their volumes have only %s free", gigabytes(missing), who.place,
 				gigabytes(free)),
-			Hint: "expand their volumes first (storage.size, `quorate apply`), or " + who.instead,
+			Hint: "expand their volumes first: raise storage.size and run `quorate apply`. Alternatively, " + who.instead,
 		})
 	}
 }
@@ -87,7 +88,7 @@ func (r Room) refuseLoad(d *draft, leaving []string, how *kustomize.Stores, who 
 		d.refuse(Refusal{
 			Code:    "no-room",
 			Message: fmt.Sprintf("%s would need %.0f%% of their CPU to handle the current load", who.replicas, each*100),
-			Hint:    "wait for lower load or add replicas first, or " + who.instead,
+			Hint:    "wait for lower load, or add replicas first. Alternatively, " + who.instead,
 		})
 	case each > how.Busiest:
 		d.note(fmt.Sprintf("%s would use about %.0f%% of their CPU; more than %.0f%% is not sustainable", who.replicas, each*100,

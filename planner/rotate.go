@@ -50,8 +50,8 @@ func RefuseRotation(in Input, rotation Rotation) *Plan {
 			plan.comeBack()+", then re-run the command"
 	}
 	if in.Profile.Certificates.TrustedAtStart && rotation != RotateCertificates && len(plan.DisksAtRisk) > 0 {
-		message, hint = "the rotation restarts all replicas, but these would lose their volumes (terminating or lost PVCs): "+
-			joinIDs(plan.DisksAtRisk),
+		message, hint = "certificate rotation restarts all replicas. These replicas would lose their volumes in a restart, because "+
+			"their PVCs are terminating or lost: "+joinIDs(plan.DisksAtRisk),
 			"run `quorate plan` and follow its notes"
 	}
 	if message == "" {
@@ -121,7 +121,7 @@ func (p *Plan) againstRotation(states []regions.ClusterState, rotation Rotation)
 func (p *Plan) againstReplacement() (message, hint string) {
 	if p.changesFields() || len(p.Leavers)+p.Summary.Removed > 0 {
 		return "the topology has other changes that would modify objects in the clusters",
-			"revert the topology to match the clusters, rotate the CA, then make the other changes"
+			"revert the other topology changes and rotate the CA. Then make the other changes again"
 	}
 	return "", ""
 }

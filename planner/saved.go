@@ -204,15 +204,16 @@ func DecodeSaved(data []byte) (*Saved, error) {
 
 func checkSum(data []byte, want string) error {
 	if !regexp.MustCompile(`^sha256:[0-9a-f]{64}$`).MatchString(want) {
-		return fmt.Errorf("the plan file has an invalid checksum %q", want)
+		return fmt.Errorf("the plan file has an invalid checksum %q. Save a new plan with `quorate plan -o FILE`", want)
 	}
 	at := bytes.LastIndex(data, checksumMember(want))
 	if at < 0 {
-		return errors.New("the plan file was reformatted by another program")
+		return errors.New("the plan file was reformatted by another program, so its checksum cannot be verified. Save a new plan with " +
+			"`quorate plan -o FILE`")
 	}
 	sum := sha256.Sum256(slices.Concat(data[:at], checksumMember(""), data[at+len(checksumMember(want)):]))
 	if got := "sha256:" + hex.EncodeToString(sum[:]); got != want {
-		return errors.New("the plan file was modified after it was saved (checksum mismatch)")
+		return errors.New("the plan file was modified after it was saved (checksum mismatch). Save a new plan with `quorate plan -o FILE`")
 	}
 	return nil
 }

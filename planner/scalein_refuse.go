@@ -50,7 +50,7 @@ func refuseUnsettled(pic *picture, d *draft) {
 		if reason := Pending(p.site.state, *set); reason != "" {
 			d.refuse(Refusal{
 				Code: "update-pending", Cluster: p.site.name, Message: p.site.name + ": cannot scale down while " + reason,
-				Hint: formerNumbers + " and finish or roll back the update; then scale down",
+				Hint: formerNumbers + ", and finish or roll back the update. Then scale down",
 			})
 			return
 		}
@@ -58,7 +58,7 @@ func refuseUnsettled(pic *picture, d *draft) {
 	if pic.lacksReplicas() && pic.mustLeaveFirst() || !pic.lacksReplicas() && !d.serves() {
 		d.refuse(Refusal{
 			Code: "replicas-down", Message: "cannot scale down while replicas are down or missing",
-			Hint: formerNumbers + " and apply; then scale down",
+			Hint: formerNumbers + " and run `quorate apply`. Then scale down",
 		})
 	}
 }
@@ -81,11 +81,11 @@ func refuseKeeping(pic *picture, d *draft, leaving []replica) {
 		}
 		switch {
 		case !pic.LeaveClaims:
-			refusal.Hint += ". Alternatively, re-run with --keep-pvc-names. The PVCs then keep their names, so scaling up manually " +
-				"would reuse them"
+			refusal.Hint += ". Alternatively, re-run with --keep-pvc-names. The PVCs then keep their names, so a manual scale-up would " +
+				"start new pods with the old data"
 		case r.pool.live != nil && r.pool.live.DropsClaims:
-			refusal.Hint += ". To use --keep-pvc-names instead, first set persistentVolumeClaimRetentionPolicy.whenScaled to Retain, or " +
-				"the StatefulSet would delete the PVCs"
+			refusal.Hint += ". Alternatively, set persistentVolumeClaimRetentionPolicy.whenScaled to Retain, so that the StatefulSet " +
+				"does not delete the PVCs. Then re-run with --keep-pvc-names"
 		case slices.ContainsFunc(here, func(r replica) bool { return r.ordinal < r.pool.want }):
 			refusal.Hint += ". Alternatively, finish the scale-down with the lower replica count first, because a new replica would " +
 				"reuse one of these PVCs"
@@ -121,8 +121,8 @@ func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 	exposure := layout.Exposure(nil)
 	reason := BreaksPromise(exposure, d.plan.Promise.WhileUpdating)
 	if promise := d.plan.Promise.Failure; last && promise != "" && promise != regions.FailureNone && !exposure.Survives[promise] {
-		reason = fmt.Sprintf("survive.failure requires tolerating the loss of one %s, but after this removal the database %s", promise,
-			exposure)
+		reason = fmt.Sprintf("survive.failure requires tolerating the loss of one %s, and this removal would break that requirement. "+
+			"Afterwards, the database %s. The quorum margin counts individual voters, not zones or regions", promise, exposure)
 	}
 	if reason == "" {
 		return

@@ -66,8 +66,8 @@ func promiseOnTheWay(pic *picture, d *draft) {
 		at--
 	}
 	if at >= 0 && failures[at] != p.WhileUpdating {
-		d.note(fmt.Sprintf("survive.whileUpdating: %s needs replicas that do not exist yet. Until those replicas are added, restarts "+
-			"use survive.whileUpdating: %s", p.WhileUpdating, failures[at]))
+		d.note(fmt.Sprintf("`survive.whileUpdating: %s` cannot be met until the new replicas are added. Until then, restarts only have "+
+			"to meet `survive.whileUpdating: %s`", p.WhileUpdating, failures[at]))
 		p.WhileUpdating = failures[at]
 	}
 }
@@ -100,11 +100,11 @@ func unspread(pic *picture, p *pool) string {
 		return "has no container command that quorate recognises as starting " + pic.Profile.Running.Title
 	}
 	if left := start.Unspread(); len(left) > 0 {
-		return "still sets its own " + strings.Join(left, ", ")
+		return "still sets " + strings.Join(left, ", ") + ", which quorate must manage for a multi-region expansion"
 	}
 	want := Host(pic.Topology, p.id(0))
 	if a := advertisedBy(pic.Topology, c, podTemplate(set), pods.Service)(p.id(0)).addresses; len(a) != 1 || a[0].Host != want {
-		return "would not make pod " + p.id(0).Pod() + " advertise " + want
+		return "would not make pod " + p.id(0).Pod() + " advertise the hostname " + want
 	}
 	return ""
 }
@@ -196,8 +196,8 @@ func copiesText(pic *picture, added int) string {
 	text := fmt.Sprintf("all data is copied between regions, once for each new replica (%d)", added)
 	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
 		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())
-		text = fmt.Sprintf("about %.1f times the data size is copied between regions, to %s", float64(voters*added)/float64(all),
-			count(added, "new replica"))
+		text = fmt.Sprintf("about %.1f times the database's data size is copied between regions to fill %s",
+			float64(voters*added)/float64(all), count(added, "new replica"))
 	}
 	return text
 }

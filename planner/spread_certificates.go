@@ -37,7 +37,7 @@ func refuseOverOwn(pic *picture, d *draft, s *site) {
 		if flags := start.TLSFlags(); len(flags) > 0 {
 			d.refuse(Refusal{
 				Code: "certificates-in-base", Cluster: s.name,
-				Message: fmt.Sprintf("%s: StatefulSet %s sets %s, which conflicts with tls.mode %s", s.name, p.name, strings.Join(flags,
+				Message: fmt.Sprintf("%s: StatefulSet %s sets %s, which conflicts with `tls.mode: %s`", s.name, p.name, strings.Join(flags,
 					", "), pic.Topology.Spec.TLS.Mode),
 				Hint: "remove these flags from the container command: the overlay sets them through environment variables",
 			})
@@ -59,13 +59,13 @@ func refuseOwnSecurity(pic *picture, d *draft, p *pool) bool {
 	runs, hint := "use certificates from your own manifests", "set tls.mode back to "+regions.TLSSecret
 	if wanted {
 		runs = "do not use certificates from your own manifests"
-		hint = fmt.Sprintf("restore the previous tls settings. To add certificates to replicas that have none, use tls: {mode: %s, "+
-			"certificates: %s}, or mode %s", regions.TLSBuiltin, regions.CertificatesOptional, regions.TLSCertManager)
+		hint = fmt.Sprintf("restore the previous tls settings. To add certificates to replicas that have none, set `tls: {mode: %s, "+
+			"certificates: %s}` (mode \"%s\" also works)", regions.TLSBuiltin, regions.CertificatesOptional, regions.TLSCertManager)
 	}
 	d.refuse(Refusal{
 		Code: "security-changed", Cluster: p.site.name, Hint: hint,
-		Message: fmt.Sprintf("%s: the replicas of %s %s, but the topology sets tls.mode %s: this cannot be changed in a rolling update",
-			p.site.name, d.plan.Deployment, runs, t.Spec.TLS.Mode),
+		Message: fmt.Sprintf("%s: the replicas of %s %s, but the topology sets `tls.mode: %s`. A rolling update cannot make this "+
+			"change", p.site.name, d.plan.Deployment, runs, t.Spec.TLS.Mode),
 	})
 	return true
 }
@@ -88,7 +88,7 @@ func refuseTooEarly(pic *picture, d *draft, p *pool) {
 	d.refuse(Refusal{
 		Code: "certificates-later", Cluster: p.site.name,
 		Message: fmt.Sprintf("%s: TLS settings must be changed in a separate run, but %s", p.site.name, why),
-		Hint:    "restore the previous tls settings and let `quorate apply` finish; then change only tls",
+		Hint:    "restore the previous tls settings and let `quorate apply` finish. Then change the tls settings in a separate run",
 	})
 }
 

@@ -84,9 +84,9 @@ func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate)
 	case r.checksAddress() && !slices.Contains(leaf.DNSNames, host):
 		return "matches " + host + " only by a wildcard, which members in other clusters reject"
 	case !allows(how.Users, func(user string) bool { return user == leaf.Subject.CommonName }):
-		return "has a common name that " + how.Users + " does not allow"
+		return "has a common name that is not listed in " + how.Users
 	case !allows(how.Names, func(name string) bool { return leaf.VerifyHostname(name) == nil }):
-		return "has no name that " + how.Names + " allows"
+		return "is not valid for any hostname listed in " + how.Names
 	}
 	return ""
 }
@@ -110,8 +110,8 @@ func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
 			hosts = append(hosts, Host(r.t, replica.ID))
 		}
 	}
-	return fmt.Sprintf("%s, and the peer certificate for %s (a wildcard works only with %s=true, which accepts a certificate from any "+
-		"address)", text, strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "),
+	return fmt.Sprintf("%s, and the peer certificate for %s. A wildcard peer certificate works only with %s=true, which accepts a "+
+		"certificate from any address", text, strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "),
 		r.start.Known.Running.TLS.Callers.AnyAddress[0])
 }
 

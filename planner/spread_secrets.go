@@ -135,8 +135,8 @@ func refuseMissingSecrets(pic *picture, d *draft) {
 				Code: "secret-missing", Cluster: s.name,
 				Message: fmt.Sprintf("%s: namespace %s has no Secret %s, which the pods need to start", s.name, s.cluster.Namespace,
 					strings.Join(missing, ", ")),
-				Hint: "quorate does not copy Secrets: create the Secret in that cluster, and the namespace first if necessary" +
-					newCertificatesText(pic, s),
+				Hint: "create the Secret in that cluster (create the namespace first if it is missing). quorate does not copy Secrets " +
+					"between clusters" + newCertificatesText(pic, s),
 			})
 		}
 	}

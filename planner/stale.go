@@ -204,7 +204,7 @@ func (s *Saved) movedChange(now ObjectChange) []Moved {
 	case now.Action == ActionDelete:
 		return nil
 	case now.Action == ActionTakeOver && !s.takesOver(now):
-		return moved("object", "now has another field manager: quorate %s", now.Note)
+		return moved("object", "now has another field manager; quorate %s", now.Note)
 	}
 	var out []Moved
 	for _, f := range now.Fields {

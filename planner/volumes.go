@@ -104,8 +104,8 @@ func noteVolumes(pic *picture, d *draft) {
 		switch left := s.misfits(); {
 		case len(left) == 0:
 		case pic.NewDisks:
-			d.note(fmt.Sprintf("%s: %s not of the size or StorageClass in the topology. After this run, use `quorate replace --all` to "+
-				"move the replicas to new volumes one at a time", s.name, claimsAre(left)))
+			d.note(fmt.Sprintf("%s: %s not of the size or StorageClass that the topology specifies. After this run, use `quorate "+
+				"replace --all` to move the replicas to new volumes one at a time", s.name, claimsAre(left)))
 		case s.otherVolumes():
 			noteDenied(pic, d, s)
 		default:

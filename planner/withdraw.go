@@ -83,8 +83,9 @@ func refuseLastVotes(pic *picture, d *draft, lost leaver) {
 	if lacking := regions.StandingNow(pic.wide, pic.answers).Lacking(answers); lacking != nil || !pic.initialised {
 		d.refuse(Refusal{
 			Code: "no-majority", Cluster: lost.Name,
-			Message: fmt.Sprintf("cluster %s is unreachable, and the remaining clusters do not form a lock quorum without it", lost.Name),
-			Hint:    putBack(lost.Name) + ", and use --exclude-region " + lost.Region + " until it is reachable",
+			Message: fmt.Sprintf("cluster %s is unreachable, and without it too few clusters remain to acquire the deployment lock",
+				lost.Name),
+			Hint: putBack(lost.Name) + ". Until the cluster is reachable, run `quorate apply --exclude-region " + lost.Region + "`",
 		})
 	}
 }

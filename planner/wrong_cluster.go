@@ -126,8 +126,8 @@ func (in Input) identityHint(c regions.Cluster, state regions.ClusterState, reco
 		return correctContext + ". If the cluster was rebuilt, its members are lost. To replace the members, first add " + dynamicLine +
 			" under spec"
 	}
-	return fmt.Sprintf("%s. Only if the context is correct and this Kubernetes cluster was rebuilt, run: quorate %s --rebuilt %s",
-		correctContext, in.bringsBack(c.Name), c.Name)
+	return fmt.Sprintf("%s. If you are sure that the context is correct and this Kubernetes cluster was rebuilt, run: quorate %s "+
+		"--rebuilt %s", correctContext, in.bringsBack(c.Name), c.Name)
 }
 
 // bringsBack returns the command that brings the replicas of a cluster back.

@@ -131,8 +131,8 @@ func (w *Workload) locations(d directories, dir string) []location {
 
 // DataNotOnPVC reports the database's directories that are not on a PVC. It has no findings for a profile that names none.
 func (w *Workload) DataNotOnPVC() []Finding {
-	hint := "mount a PVC at that path or above it. A JSON patch that adds volumeMounts replaces the whole list: append to volumeMounts/- " +
-		"instead"
+	hint := "mount a PVC at that path or at a parent directory. In a JSON patch, append to \"volumeMounts/-\", because adding " +
+		"\"volumeMounts\" replaces the whole list"
 	var out []Finding
 	for _, d := range w.dataDirectories() {
 		for _, dir := range slices.DeleteFunc(slices.Clone(d.paths), func(dir string) bool { return !isResolved(dir) }) {
@@ -144,7 +144,7 @@ func (w *Workload) DataNotOnPVC() []Finding {
 				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "set it to a path on a PVC",
 					"a %s (%s) is in memory, so a restart loses its data", d.Name, d.Flags[0]))
 			case at < 0 && mount.ReadOnly:
-				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "remove readOnly from the mount",
+				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "remove \"readOnly\" from the volume mount",
 					"the %s %s of container %s is mounted read-only", d.Name, dir, w.database.Name))
 			case at >= 0:
 				shown := path.Join(dir, slices.Concat([]string{""}, d.Contains)[at])

@@ -35,8 +35,9 @@ func (w *Workload) DestructiveFlags() []Finding {
 	effects := w.command.rules.Checks.DestructiveFlags
 	for _, flag := range slices.Sorted(maps.Keys(effects)) {
 		if by, always := w.command.enabled(flag); always {
-			out = append(out, w.finding(regions.CodeDestructiveFlag, flag, "remove it from the manifests: it is meant for a single "+
-				"manual start. If replicas already run with this setting, `quorate apply` then restarts them without it", "%s %s",
+			out = append(out, w.finding(regions.CodeDestructiveFlag, flag, "remove this setting from the manifests; it is meant only "+
+				"for a single manual start. If replicas already run with the setting, the next `quorate apply` restarts them without "+
+				"it", "%s %s",
 				by.source, effects[flag]))
 		}
 	}

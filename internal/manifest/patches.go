@@ -86,9 +86,9 @@ func (w *Workload) misdirected(patch []operation) []Finding {
 			continue
 		}
 		skip[index] = true
-		hint := fmt.Sprintf("address the container by name in a strategic merge patch. Alternatively, use index %d and start the JSON "+
-			"patch with {op: test, path: %s%d/name, value: %s}. To patch the sidecar, start the patch with a test operation for the "+
-			"sidecar's name", database, containersPath, database, w.database.Name)
+		hint := fmt.Sprintf("use a strategic merge patch, which selects the container by name. If you need a JSON patch, use index %d "+
+			"and start the patch with {op: test, path: %s%d/name, value: %s}. If you meant to patch the sidecar, start the patch with a "+
+			"\"test\" operation for the sidecar's name", database, containersPath, database, w.database.Name)
 		out = append(out, w.finding(regions.CodePatchTargetsSidecar, op.Path, hint,
 			"the patch of containers/%s/%s changes container %v, not the database container %s", index, field,
 			valueAt(containers[at], "name"), w.database.Name))

@@ -114,21 +114,21 @@ func (w *Workload) placementFindings() []Finding {
 	p := placementOf(w.topology, w.cluster, w.set)
 	var out []Finding
 	if !p.separatesNodes {
-		out = append(out, w.finding(regions.CodePlacementWeakened, "nodes", "keep the required podAntiAffinity on "+corev1.LabelHostname+
-			". A JSON patch that adds affinity replaces all of it: add affinity/nodeAffinity instead",
+		out = append(out, w.finding(regions.CodePlacementWeakened, "nodes", "keep the required podAntiAffinity on "+
+			corev1.LabelHostname+". In a JSON patch, add \"affinity/nodeAffinity\", because adding \"affinity\" replaces all affinity "+
+			"rules",
 			"it has no required pod anti-affinity, so replicas may share a node"))
 	}
 	if !p.spreadsZones {
 		out = append(out, w.finding(regions.CodePlacementWeakened, "spread", "keep the constraint on "+corev1.LabelTopologyZone+
-			" with maxSkew 1. To add a constraint, append to topologySpreadConstraints/-",
+			" with maxSkew 1. To add a constraint, append to \"topologySpreadConstraints/-\" in a JSON patch",
 			"it has no enforced zone spread constraint, so replicas may share an availability zone"))
 	}
 	if len(p.zones) < len(w.cluster.Zones) {
 		excluded := slices.DeleteFunc(slices.Clone(w.cluster.Zones), func(zone string) bool { return slices.Contains(p.zones, zone) })
 		out = append(out, w.finding(regions.CodePlacementWeakened, "zones", "allow all zones in the pod template, or remove the "+
 			"excluded zones from the cluster's zones in the topology", "its nodeSelector or node affinity excludes %s, which the "+
-			"topology lists under zones",
-			strings.Join(excluded, ", ")))
+			"topology lists under \"zones\"", strings.Join(excluded, ", ")))
 	}
 	return out
 }

@@ -167,7 +167,7 @@ func unknownFieldHint(key string, siblings map[string]reflect.StructField) strin
 		}
 	}
 	if len(places) > 0 {
-		return "check its indentation: " + key + " belongs in " + strings.Join(places, " or ")
+		return "check the indentation: field \"" + key + "\" belongs in " + strings.Join(places, " or ")
 	}
 	return regions.Suggest(key, slices.Sorted(maps.Keys(siblings)))
 }

@@ -97,10 +97,11 @@ func (w *Workload) storageOverrides() []Finding {
 		return nil
 	}
 	override := func(field, built, wanted string) Finding {
-		hint := fmt.Sprintf("set storage.%s under spec or under the cluster instead. A strategic merge patch replaces the whole "+
-			"volumeClaimTemplates list, so change other fields with a JSON patch on /spec/volumeClaimTemplates/0/", field)
-		return w.finding(regions.CodeStorageOverridden, field, hint, "volume claim template %s has %s, which overrides storage.%s: %s in "+
-			"the topology", name, built, field, wanted)
+		hint := fmt.Sprintf("set storage.%s in the topology instead (under spec, or for one cluster). To change other fields of the "+
+			"volume claim template, use a JSON patch on /spec/volumeClaimTemplates/0/. A strategic merge patch would replace the whole "+
+			"list", field)
+		return w.finding(regions.CodeStorageOverridden, field, hint, "volume claim template \"%s\" has %s, which overrides the "+
+			"topology's setting `storage.%s: %s`", name, built, field, wanted)
 	}
 	var out []Finding
 	if size := volumes[at].Size; regions.Bytes(size) != regions.Bytes(want.Size) {
