@@ -50,7 +50,7 @@ func ParseReplicaID(s string) (ReplicaID, error) {
 		}
 		break
 	}
-	return ReplicaID{}, fmt.Errorf("replica %q is not of the form cluster/pool-ordinal", s)
+	return ReplicaID{}, fmt.Errorf("replica %q must have the form CLUSTER/POD, such as use1/bank-2", s)
 }
 
 // Compare orders identities by cluster, pool and ordinal.

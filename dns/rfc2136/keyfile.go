@@ -120,19 +120,19 @@ func (r *keyReader) load(file string) (string, error) {
 		err = inside.Err // it names the file again, without its slash
 	}
 	if err != nil {
-		return "", fmt.Errorf("reading key file %s: %w", file, err)
+		return "", fmt.Errorf("cannot read key file %s: %w", file, err)
 	}
 	defer f.Close() //nolint:errcheck // it was only read
 	info, err := f.Stat()
 	if err != nil {
-		return "", fmt.Errorf("reading key file %s: %w", file, err)
+		return "", fmt.Errorf("cannot read key file %s: %w", file, err)
 	}
 	if info.Mode().Perm()&0o004 != 0 {
 		r.warnings = append(r.warnings, fmt.Sprintf("key file %s is world-readable: run chmod o-r %s", file, file))
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
 	if err != nil {
-		return "", fmt.Errorf("reading key file %s: %w", file, err)
+		return "", fmt.Errorf("cannot read key file %s: %w", file, err)
 	}
 	if len(text) > maxKeyFile {
 		return "", fmt.Errorf("key file %s is larger than %d bytes", file, maxKeyFile)

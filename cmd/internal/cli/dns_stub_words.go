@@ -198,8 +198,8 @@ func carried(f stub.Flavour) carriedWords {
 		return carriedWords{
 			"the EKS add-on manages the Corefile and would revert this change",
 			"add the stub domain entry to the EKS add-on's configuration values. Generate the values with `quorate dns stub --values " +
-				"FILE`, then pass them to `aws eks update-addon --configuration-values`. If CoreDNS is not an EKS add-on, re-run the " +
-				"command with --flavour corefile instead",
+				"FILE`, then pass them to `aws eks update-addon --configuration-values`. If CoreDNS is not an EKS add-on, run " +
+				"`quorate dns stub --flavour corefile` instead",
 			"set the EKS add-on's configuration values with `aws eks update-addon --configuration-values`. To merge the stub domain " +
 				"entry into existing values, run `quorate dns stub --values FILE --corefile FILE`",
 		}
