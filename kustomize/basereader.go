@@ -1,8 +1,10 @@
 package kustomize
 
 import (
+	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -40,9 +42,15 @@ type visit struct {
 	around
 }
 
+// goStruct matches the YAML decoder's error for a value that is not a mapping, which prints a Go type.
+var goStruct = regexp.MustCompile("cannot unmarshal !!(\\w+)( `.*`)? into struct .*")
+
 // report adds a problem, but only once, however often its file is read.
 func (r *baseReader) report(file string, line int, format string, args ...any) {
 	err := fmt.Errorf("spec.base: %s:%d: %w", r.tree.name(file), line, fmt.Errorf(format, args...))
+	if goStruct.MatchString(err.Error()) {
+		err = errors.New(goStruct.ReplaceAllString(err.Error(), "expected a mapping, but found a value of type $1$2"))
+	}
 	if found, ok := regions.DiagnoseText(r.tree.files[file], line); ok && !strings.Contains(err.Error(), found.Hint) {
 		err = fmt.Errorf("%w; %s", err, found.Hint)
 	}

@@ -133,8 +133,8 @@ func (now *round) count(pic *picture, s *site, first bool) {
 func (now *round) tell(d *draft) {
 	switch what, left := restartCommand(now.Scope()), len(now.down)+len(now.up); {
 	case now.ended, now.begun && left == 0 && !now.left:
-		d.note("an earlier `" + what + "` already restarted all replicas, so this run restarts none and only marks that restart as " +
-			"complete. To restart them again, re-run the command afterwards")
+		d.note("no replica will be restarted: an earlier `" + what + "` restarted all of them, but was not recorded as complete. This " +
+			"run only records its completion. For another rolling restart, run the command again once this run has finished")
 	case now.begun:
 		d.note(fmt.Sprintf("resuming an interrupted `%s`: %s %s already restarted, %d remaining", what, replicaCount(now.done),
 			isAre(now.done), left))

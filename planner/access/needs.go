@@ -4,9 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-
 	"quorate.dev/quorate/regions"
 )
 
@@ -256,29 +253,6 @@ func texts(list any) []string {
 		}
 	}
 	return out
-}
-
-// place says where an object is in the API.
-type place struct{ kind, group, resource, namespace, name string }
-
-// placeOf guesses the resource of a kind by the naming rules of Kubernetes, since there may be no cluster to ask.
-func placeOf(ref regions.ObjectRef) place {
-	kind := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
-	resource, _ := meta.UnsafeGuessKindToResource(kind)
-	p := place{kind: ref.Kind, group: kind.Group, resource: resource.Resource, namespace: ref.Namespace, name: ref.Name}
-	if ref.Kind == "Namespace" && kind.Group == core {
-		p.namespace = ref.Name
-	}
-	return p
-}
-
-func refOf(object map[string]any) regions.ObjectRef {
-	text := func(m map[string]any, key string) string { s, _ := m[key].(string); return s }
-	metadata, _ := object["metadata"].(map[string]any)
-	return regions.ObjectRef{
-		APIVersion: text(object, "apiVersion"), Kind: text(object, "kind"),
-		Namespace: text(metadata, "namespace"), Name: text(metadata, "name"),
-	}
 }
 
 // kept reports whether a run never deletes objects of this kind.

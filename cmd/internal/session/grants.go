@@ -34,7 +34,8 @@ func (w *Clusters) IssueAll(ctx context.Context, due []planner.DueCredentials) (
 func (w *Clusters) issue(ctx context.Context, cluster string, peers []string) ([]kube.Grant, error) {
 	own, err := w.ByName[cluster].OwnAccounts(ctx, w.Scopes[cluster])
 	if err != nil {
-		return nil, fmt.Errorf("cannot check which tokens the DNS server in %s can renew: %w", cluster, err)
+		return nil, fmt.Errorf("cannot check whether the DNS server in %s has permission to renew its ServiceAccount tokens for the "+
+			"other clusters: %w", cluster, err)
 	}
 	grants := make([]kube.Grant, len(peers))
 	errs := make([]error, len(peers))
