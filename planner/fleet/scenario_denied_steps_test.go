@@ -45,7 +45,7 @@ func TestAdviceAfterDeniedRetention(t *testing.T) {
 				f.mustApply(w, "install")
 				c := f.replace(w, bankIn("east", 1), "denied")
 				f.denyAfterPlanning(rule)
-				assert.Assert(t, strings.HasPrefix(f.failsWith(c), "`quorate apply`"))
+				assert.Assert(t, strings.HasPrefix(f.failsWith(c), "to cancel the replacement, run `quorate apply`"))
 				f.mustApply(w, "cancel")
 				f.regrouped(w, 0)
 			})

@@ -46,8 +46,8 @@ func (s shrinkStep) perform(ctx context.Context) error {
 }
 
 // The member is decommissioned by now, so the scale-down can only be finished.
-const nextForDeniedShrink = "allow the denied request, then re-run the command. To finish the scale-down and leave the PVC in place " +
-	"instead, run `quorate apply --keep-pvc-names`"
+const nextForDeniedShrink = "run `quorate apply --keep-pvc-names` to finish the scale-down and leave the PVC in place. Or allow the " +
+	"denied request, then re-run the command"
 
 // endUnmounted is a reason to look again until the StatefulSet has shrunk, if no pod has mounted the replica's claims. They would go at
 // once, and the StatefulSet would make new ones with which the replica starts as a new member.
