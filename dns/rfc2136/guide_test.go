@@ -187,7 +187,7 @@ func TestKeysAsServersMakeThem(t *testing.T) {
 	servers.Needed(t)
 	var c cell
 	c.T = t
-	lines := strings.Split(strings.TrimSpace(block(t, "A key", 0)), "\n")
+	lines := strings.Split(strings.TrimSpace(block(t, "Create a TSIG key", 0)), "\n")
 	mode := lines[len(lines)-1]
 	for _, line := range lines[:len(lines)-1] {
 		dir := t.TempDir()
