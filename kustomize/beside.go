@@ -64,8 +64,8 @@ func (r *besideReader) add(a regions.Addition) regions.Problem {
 			err = r.toUTF8(file)
 		}
 		if err == nil {
-			if problem, mend := a.Patch.Problem(string(r.files[file])); problem != "" {
-				err, p.Hint = fmt.Errorf("%s: %s", a.Patch.Path, problem), mend
+			if problem, hint := a.Patch.Problem(string(r.files[file])); problem != "" {
+				err, p.Hint = fmt.Errorf("%s: %s", a.Patch.Path, problem), hint
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/manifest"
 	"quorate.dev/quorate/regions"
 )
 
@@ -28,7 +29,7 @@ func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after 
 		if !regions.IsKind(set, "StatefulSet") {
 			continue
 		}
-		k := kept{what: "StatefulSet " + nameOf(set), before: set, after: named(after, "StatefulSet", nameOf(set))}
+		k := kept{what: "StatefulSet " + nameOf(set), before: set, after: manifest.FindObject(after, "StatefulSet", nameOf(set))}
 		if k.after == nil {
 			continue // CheckPools reports that
 		}
@@ -40,25 +41,20 @@ func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after 
 		k.container(p)
 		errs = append(errs, k.errs...)
 		service, _ := field(set, "spec", "serviceName").(string)
-		governing := kept{what: "Service " + service, before: named(before, "Service", service), after: named(after, "Service", service)}
+		governing := kept{
+			what:   "Service " + service,
+			before: manifest.FindObject(before, "Service", service),
+			after:  manifest.FindObject(after, "Service", service),
+		}
 		governing.fields("spec.selector", "spec.clusterIP", "spec.publishNotReadyAddresses")
 		governing.ports("port", governing.before, governing.after, "spec", "ports")
 		errs = append(errs, governing.errs...)
 	}
-	if list := memberList(t); list != "" && named(after, "ConfigMap", list) != nil {
+	if list := memberList(t); list != "" && manifest.FindObject(after, "ConfigMap", list) != nil {
 		errs = append(errs, fmt.Errorf("ConfigMap %s is managed by quorate at run time, and applying the overlay would overwrite it. "+
 			"Remove the ConfigMap from your manifests", list))
 	}
 	return inCluster(c, errs).ErrorOrNil()
-}
-
-func named(objects []map[string]any, kind, name string) map[string]any {
-	for _, o := range objects {
-		if regions.IsKind(o, kind) && nameOf(o) == name {
-			return o
-		}
-	}
-	return nil
 }
 
 // kept compares one object with what it was before.

@@ -14,15 +14,11 @@ func refuseDestructiveStarts(pic *picture, d *draft) {
 		return
 	}
 	applies := slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return s.Traits().Overlay })
-	partitions, checked := map[*pool]int{}, map[string]bool{}
+	partitions := map[*pool]int{} // the lowest that a step so far has set
+	checked := map[string]bool{}
 	for _, step := range d.plan.Steps {
 		traits := step.Traits()
-		stepPool := poolNamed(pic, regions.ReplicaID{Cluster: step.Cluster, Pool: step.Payload.Pool})
-		if lowest, lowered := partitions[stepPool]; traits.Renews && step.Payload.Partition != nil {
-			if partitions[stepPool] = *step.Payload.Partition; lowered {
-				partitions[stepPool] = min(lowest, *step.Payload.Partition)
-			}
-		}
+		trackLowestPartition(pic, step, partitions)
 		if traits.Replicas != Restarts && traits.Replicas != Adds {
 			continue
 		}
@@ -41,6 +37,17 @@ func refuseDestructiveStarts(pic *picture, d *draft) {
 				refuseDestructiveStart(d, step, id, startingWorkload(pic, p, revision, applies))
 			}
 		}
+	}
+}
+
+func trackLowestPartition(pic *picture, step Step, lowest map[*pool]int) {
+	to := step.Payload.Partition
+	if to == nil || !step.Traits().Renews {
+		return
+	}
+	p := poolNamed(pic, regions.ReplicaID{Cluster: step.Cluster, Pool: step.Payload.Pool})
+	if before, known := lowest[p]; !known || *to < before {
+		lowest[p] = *to
 	}
 }
 

@@ -22,10 +22,10 @@ type RcodeError struct {
 // Error tells what was attempted, the rcode, and what mends it.
 func (e *RcodeError) Error() string {
 	return fmt.Sprintf("DNS server %s rejected the %s of zone %s (signed with %s) with %s: %s", e.Server, e.Verb, e.Zone, e.Key,
-		rcodeName(e.Rcode), e.mend())
+		rcodeName(e.Rcode), e.advice())
 }
 
-func (e *RcodeError) mend() string {
+func (e *RcodeError) advice() string {
 	if e.Unsigned && (e.Rcode == mdns.RcodeNotAuth || e.Rcode == mdns.RcodeRefused) {
 		return fmt.Sprintf("the server rejected the TSIG signature without giving a reason (usual for PowerDNS). Check that the key's "+
 			"name, algorithm and secret match the server's. Check that the local clock is within %d seconds of the server's clock", fudge)
@@ -96,10 +96,10 @@ type TSIGError struct {
 
 // Error tells what does not fit, and what mends it.
 func (e *TSIGError) Error() string {
-	return fmt.Sprintf("TSIG authentication to DNS server %s with key %s failed: %s", e.Server, e.Key, e.mend())
+	return fmt.Sprintf("TSIG authentication to DNS server %s with key %s failed: %s", e.Server, e.Key, e.advice())
 }
 
-func (e *TSIGError) mend() string {
+func (e *TSIGError) advice() string {
 	switch e.Code {
 	case mdns.RcodeBadSig:
 		return "BADSIG: the server has a different secret for this key. Copy the secret from the server again"

@@ -123,7 +123,7 @@ func (l *commandLine) readInlineEnv() {
 // readConfigFile replaces flags and variables by the settings of a YAML file whose keys are the names of flags.
 func (w *Workload) readConfigFile(line *commandLine, file string) {
 	name, key := w.configMapFile(file)
-	text, found := mapAt(findObject(w.objects, "ConfigMap", name), "data")[key].(string)
+	text, found := mapAt(FindObject(w.objects, "ConfigMap", name), "data")[key].(string)
 	var settings map[string]any
 	line.complete = found && yaml.Unmarshal([]byte(text), &settings) == nil
 	var call startup.Command

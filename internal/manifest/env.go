@@ -23,9 +23,9 @@ func (w *Workload) resolveEnv(c corev1.Container) (resolved corev1.Container, mi
 		var source map[string]any
 		switch {
 		case from.ConfigMapRef != nil:
-			source = findObject(w.objects, "ConfigMap", from.ConfigMapRef.Name)
+			source = FindObject(w.objects, "ConfigMap", from.ConfigMapRef.Name)
 		case from.SecretRef != nil:
-			source = findObject(w.objects, "Secret", from.SecretRef.Name)
+			source = FindObject(w.objects, "Secret", from.SecretRef.Name)
 		}
 		missing = missing || source == nil
 		data := mapAt(source, "data")
@@ -40,7 +40,7 @@ func (w *Workload) resolveEnv(c corev1.Container) (resolved corev1.Container, mi
 	for _, e := range c.Env {
 		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
 			ref := e.ValueFrom.ConfigMapKeyRef
-			if value, found := mapAt(findObject(w.objects, "ConfigMap", ref.Name), "data")[ref.Key]; found {
+			if value, found := mapAt(FindObject(w.objects, "ConfigMap", ref.Name), "data")[ref.Key]; found {
 				e = literal(e.Name, value)
 			}
 		}
@@ -64,7 +64,7 @@ func (w *Workload) MissingConfigMaps() []string {
 		names = append(names, name)
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
-		return name == regions.MemberListName(w.topology.Metadata.Name) || findObject(w.objects, "ConfigMap", name) != nil
+		return name == regions.MemberListName(w.topology.Metadata.Name) || FindObject(w.objects, "ConfigMap", name) != nil
 	})
 }
 

@@ -65,7 +65,8 @@ func mapAt(object map[string]any, path ...string) map[string]any {
 	return object
 }
 
-func findObject(objects []map[string]any, kind, name string) map[string]any {
+// FindObject returns the object of a kind and name, or nil.
+func FindObject(objects []map[string]any, kind, name string) map[string]any {
 	for _, object := range objects {
 		if regions.IsKind(object, kind) && objectName(object) == name {
 			return object

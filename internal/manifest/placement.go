@@ -139,7 +139,7 @@ func WorstLayout(t *regions.Topology, built map[string][]map[string]any) regions
 	placements := map[regions.ReplicaID]*placement{} // by the pool's first replica
 	for _, c := range t.OrderedClusters() {
 		for _, pool := range t.Pools(c) {
-			if set := findObject(built[c.Name], "StatefulSet", pool.Name); set != nil && pool.Replicas > 1 {
+			if set := FindObject(built[c.Name], "StatefulSet", pool.Name); set != nil && pool.Replicas > 1 {
 				p := placementOf(t, c, set)
 				if len(p.zones) == len(c.Zones) && p.spreadsZones {
 					p.zones = nil // as declared

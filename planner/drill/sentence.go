@@ -54,7 +54,7 @@ func answered(d regions.DrillRecord, n regions.DrillNote) string {
 	case n.Gap == 0 && n.Run != "":
 		return "downtime could not be measured"
 	case n.Gap == 0:
-		return "no downtime was observed" // nobody knows how long one could have been unseen
+		return "no downtime was observed" // the resolution is unknown
 	case !n.Failed && n.Asked == regions.AskedDatabase:
 		return "no database downtime was observed (resolution " + seconds(n.Gap) + ")"
 	case !n.Failed:

@@ -22,8 +22,8 @@ type typedPage struct {
 	name string
 	// lasting: what it leaves cannot be taken back, and the next pages begin with it.
 	lasting bool
-	// anew: it has clusters of its own, because its database takes the names that the one of the other pages had.
-	anew bool
+	// ownClusters: it has clusters of its own, because its database takes the names that the one of the other pages had.
+	ownClusters bool
 	// before is typed first, on a page that does not begin with the deployment of the others.
 	before string
 	// instead has words of its commands that fit no sandbox, each followed by what is typed in their place.
@@ -56,7 +56,7 @@ func typedPages() []typedPage {
 		{name: "upgrading-quorate"},
 		{name: "uninstalling"},
 		{name: "adopting", before: byOthers, instead: []string{byServer, ""}},
-		{name: "multi-region", anew: true, before: inOneCluster, instead: []string{byServer, "", probeImage, " --skip-probe"}},
+		{name: "multi-region", ownClusters: true, before: inOneCluster, instead: []string{byServer, "", probeImage, " --skip-probe"}},
 	}
 }
 
@@ -96,7 +96,7 @@ func TestGuidesAsTyped(t *testing.T) {
 	noneForgotten(t)
 	r := newReader(t, sandbox(t, "typed"))
 	for _, page := range typedPages() {
-		if page.anew {
+		if page.ownClusters {
 			r = newReader(t, sandbox(t, "typed-"+page.name))
 		}
 		if !t.Run(page.name, func(t *testing.T) { r.follows(t, page) }) {
