@@ -32,7 +32,8 @@ func (c Control) IsZero() bool { return c.Pause == nil && len(c.Approved) == 0 }
 func (p Pause) Reason() string {
 	reason := fmt.Sprintf("%s paused all runs at %s", p.By, p.At.UTC().Format(time.RFC3339))
 	if p.Over != "" {
-		reason += ". The pause still applies: `quorate resume` is recorded only in " + p.Over + ", not in a majority of clusters"
+		reason += ". The pause still applies, because `quorate resume` is recorded only in " + p.Over +
+			". To end the pause, repeat that command when a majority of clusters are reachable"
 	}
 	return reason
 }

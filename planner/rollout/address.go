@@ -91,8 +91,8 @@ func (s stepBase) tellAddresses(ctx context.Context, seen view, ids []regions.Re
 			return fmt.Errorf("cannot update the member address of %s: %w", id, failed)
 		}
 		if failed != nil {
-			s.emit(s.stepEvent(EventNote, s.step, fmt.Sprintf("the member address of %s will be updated once its pod is running: %v",
-				id, failed)))
+			s.emit(s.stepEvent(EventNote, s.step, fmt.Sprintf("cannot update the member address of %s now (%v). The address will be "+
+				"updated once the pod is running", id, failed)))
 		}
 	}
 	return nil

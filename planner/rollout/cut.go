@@ -28,8 +28,8 @@ var errNoEffect = errors.New("the drill did not block any traffic: either the cl
 	"NetworkPolicies, or another NetworkPolicy allows the traffic")
 
 // errNoMeasure: it would be impossible to see whether the drill has an effect.
-var errNoMeasure = errors.New("cannot measure the drill's effect: the connections that the drill would block must work beforehand, but " +
-	"they fail or cannot be tested from these replicas")
+var errNoMeasure = errors.New("cannot measure the drill's effect, so no traffic was blocked. The connections to block are already " +
+	"failing, or cannot be tested, from these replicas")
 
 func (c cut) begin(ctx context.Context) error {
 	clusters, fault := planner.ClustersWith(c.step.Payload.Targets), c.step.Payload.Fault

@@ -42,9 +42,8 @@ func (d database) agreedID(ctx context.Context, v view, recorded string) (id str
 		case id == "":
 			id, whence = t.id, t.replica.String()
 		case t.id != id:
-			return "", nil, fmt.Errorf("%s reports database cluster ID %s, but %s has %s. The different IDs mean that there are two "+
-				"separate databases. Do not change either database until you know which one holds your data", t.replica,
-				regions.InLine(t.id), whence, regions.InLine(id))
+			return "", nil, fmt.Errorf("found two separate databases: %s reports database cluster ID %s, but %s has %s. Do not change "+
+				"either database until you know which one holds your data", t.replica, regions.InLine(t.id), whence, regions.InLine(id))
 		}
 	}
 	return id, missing, nil

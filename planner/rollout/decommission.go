@@ -20,7 +20,7 @@ func (r removeStep) decommission(ctx context.Context, seen view, members regions
 	}
 	output, err := r.roster().tell(ctx, seen, hook, nil, members.IDs())
 	if err != nil && checks.IsBlocked(err.Error()) { // the plan has ruled out most permanent causes
-		return "", notYet("the database's decommission pre-checks to pass (" + err.Error() + "); if this persists, " + checks.Hint)
+		return "", notYet("the database's decommission pre-checks to pass (" + err.Error() + "). If they keep failing, " + checks.Hint)
 	}
 	return output, err
 }

@@ -95,8 +95,8 @@ func (c convention) noMajority(standing regions.Standing) error {
 	if lacking != decides.Beside && standing.By != "" {
 		alone = " (as recorded only in " + standing.By + ")"
 	}
-	return fmt.Errorf("%w: the lock quorum consists of %s%s, but this run holds the Lease only in %s", ErrNoMajority,
-		strings.Join(lacking.Voters, ", "), alone, strings.Join(c.having, ", "))
+	return fmt.Errorf("%w. This run holds the Lease only in %s. The clusters that count towards the majority are %s%s", ErrNoMajority,
+		strings.Join(c.having, ", "), strings.Join(lacking.Voters, ", "), alone)
 }
 
 func (c convention) has(cluster string) bool { return slices.Contains(c.having, cluster) }

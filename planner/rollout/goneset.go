@@ -51,6 +51,6 @@ func endWithoutSets(ctx context.Context, x *execution, watched view) error {
 	if len(gone) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s: deleted by another client during this run. Re-run the command to recreate the StatefulSet without restarting "+
-		"its remaining pods", strings.Join(gone, ", "))
+	return fmt.Errorf("another client deleted %s during this run. Re-run the command to recreate the StatefulSet without restarting its "+
+		"remaining pods", strings.Join(gone, ", "))
 }

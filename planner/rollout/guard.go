@@ -261,7 +261,7 @@ func (b stepBase) promiseBlocker(v view, others map[regions.ReplicaID]string, ta
 	}
 	exposure := members.Exposure(slices.AppendSeq(slices.Clone(targets), maps.Keys(others))...)
 	if reason := planner.BreaksPromise(exposure, b.plan.PromisedMeanwhile()); reason != "" {
-		return []string{fmt.Sprintf("enough ready replicas to meet the survival goal: with %s down, %s", joinReplicas(targets), reason)}
+		return []string{fmt.Sprintf("enough ready replicas to meet the survival goal (with %s down, %s)", joinReplicas(targets), reason)}
 	}
 	return nil
 }

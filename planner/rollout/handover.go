@@ -109,7 +109,7 @@ func (h handover) offer(ctx context.Context, seen view, own membership, id regio
 		return err
 	}
 	if next.leader != own.member {
-		return errors.New("the candidate replica does not follow the current leader")
+		return errors.New("that replica does not recognise the current leader")
 	}
 	return h.moveTo(ctx, seen, id, next.member)
 }

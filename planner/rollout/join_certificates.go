@@ -23,8 +23,8 @@ func (j joinStep) presentable(ctx context.Context, seen view, toVote bool) error
 	}
 	own := j.Own.Own(ctx, pod.ID)
 	if why := planner.UnfitMember(j.Topology, state, *pod, own); why != "" {
-		return errors.New(why + ". The new member is not a voter yet. Fix the certificate Secret in the member's cluster, wait a minute " +
-			"or two, then re-run the command")
+		return errors.New(why + ". The new member has not been promoted to a voter. Fix the certificate Secret in the member's cluster. " +
+			"Wait a minute or two for the pod to receive the change, then re-run the command")
 	}
 	if toVote && own.Unseen != "" {
 		return notYet("the certificates of pod " + pod.ID.String() + " to become readable: " + regions.OneLine(own.Unseen))

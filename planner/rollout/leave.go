@@ -33,8 +33,8 @@ func (w waits) leave(ctx context.Context, until wait) error {
 	if !without || w.ByHand {
 		return nil
 	}
-	return fmt.Errorf("stopped waiting for cluster %s, which has been unreachable for more than %s (the remaining steps can run without "+
-		"that cluster): %w", cluster, silence, err)
+	return fmt.Errorf("stopped waiting for cluster %s, which has been unreachable for more than %s. The remaining steps can run without "+
+		"that cluster. Last error: %w", cluster, silence, err)
 }
 
 // foretell adds to the message of a wait for a silent cluster how the wait ends if nothing changes, and what can be

@@ -121,7 +121,7 @@ func (l *lock) check() error {
 			late = append(late, fmt.Sprintf("%s (last renewed %s ago)", cluster, l.now().Sub(l.renewed[cluster]).Round(time.Second)))
 		}
 	}
-	return notYet("the deployment lock's Leases to be renewed in a majority of regions: " + strings.Join(late, ", "))
+	return notYet("this run to renew its deployment lock in a majority of regions. Lease renewal is overdue in " + strings.Join(late, ", "))
 }
 
 func (l *lock) fresh(cluster string) bool {
@@ -254,8 +254,8 @@ func (r *renewal) regain(ctx context.Context, lost error) time.Duration {
 	}
 	if !known {
 		r.emit(Event{
-			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run lost the deployment lock's Lease in %s, but still holds "+
-				"a majority of the Leases and continues: %s", r.cluster, reason(lost)),
+			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run lost its Lease in %s (%s). The run continues, because "+
+				"it still holds a majority of the deployment lock's Leases", r.cluster, reason(lost)),
 		})
 	}
 	sent := r.Now()

@@ -40,8 +40,8 @@ func (l *lock) doesWithout(cluster string) error {
 	if l.number == 0 || !e.Open && !slices.Contains(e.Voters, cluster) && !slices.Contains(e.Former, cluster) {
 		return nil
 	}
-	return fmt.Errorf("cannot confirm that cluster %s has left the lock quorum, because this run does not hold the deployment lock's "+
-		"Lease in every other cluster. Run `quorate lock` to see the Leases, then re-run the command", cluster)
+	return fmt.Errorf("cannot confirm that the deployment lock no longer depends on cluster %s. To confirm that, this run needs the "+
+		"lock's Lease in every other cluster. Check the Leases with `quorate lock`, then re-run the command", cluster)
 }
 
 // letGo ends the run's work in a cluster that has left. When it returns, nothing renews the Lease there or takes it again.

@@ -32,8 +32,8 @@ func (x taking) takeAll(ctx, renewing context.Context, leases *leaseSet, cluster
 	}
 	x.lock.leave(squatted, err)
 	x.emit(Event{
-		Type: EventNote, Cluster: squatted, Message: fmt.Sprintf("ignoring the deployment lock's Lease in %s, because its holder has no "+
-			"Lease in any other cluster. This run continues with the other clusters' Leases. Details: %s", squatted, reason(err)),
+		Type: EventNote, Cluster: squatted, Message: fmt.Sprintf("another run holds the deployment lock's Lease in %s, but in no other "+
+			"cluster. This run ignores that Lease and continues with the other clusters' Leases. Details: %s", squatted, reason(err)),
 	})
 	return nil
 }

@@ -18,7 +18,7 @@ type removalPaused struct {
 }
 
 func (e removalPaused) Error() string {
-	return "stopped before the next irreversible step and released the deployment lock: " + e.by
+	return e.by + ". This run stopped before the next irreversible step and released the deployment lock"
 }
 
 func (removalPaused) Is(target error) bool { return target == ErrRemovalPaused || target == ErrStopped }
@@ -46,8 +46,8 @@ func (b stepBase) stopIfPaused(seen view) error {
 	if len(b.plan.Leavers) > 0 {
 		restore = "restore the removed cluster and the replica counts in the topology file"
 	}
-	return removalPaused{by, "to cancel the removal, first " + restore + ". Next, run `quorate apply` while still paused (from any " +
-		"machine). Then run `quorate resume`. Alternatively, " + toContinue}
+	return removalPaused{by, toContinue + ". To cancel the removal instead: (1) " + restore + "; (2) run `quorate apply` from any " +
+		"machine while still paused; (3) run `quorate resume`"}
 }
 
 // finishesReplacement reports whether the step belongs to a replacement that has already started. A pause does not interrupt it, because

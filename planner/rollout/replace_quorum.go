@@ -21,5 +21,6 @@ func (b stepBase) requireQuorumToDiscard(seen view, disks []regions.GivenUp) err
 	if !intact || b.step.Payload.DeclaredLost || b.Topology.RunsListMembers() || planner.HasQuorum(members) {
 		return nil
 	}
-	return notYet("the database to regain its quorum before the volume of " + id.String() + " is discarded")
+	return notYet("the database to regain its quorum (until then, quorate keeps the volume of " + id.String() + ", because its data may " +
+		"be needed)")
 }

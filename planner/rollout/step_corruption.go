@@ -33,9 +33,9 @@ func (s disarmCorruptionStep) perform(ctx context.Context) error {
 			return err
 		}
 		if ids, unidentified := how.CorruptMembers(stdout); unidentified || len(members.Among(ids)) > 0 {
-			return fmt.Errorf("quorate also disarmed alarm %s of another member, which was raised at the same moment (%s). That member "+
-				"may be serving corrupt data. Compare the members' hashes now with `quorate client -- %s`", how.Advice.Alarm,
-				lastLine(stdout), how.Advice.Compare)
+			return fmt.Errorf("another member may be serving corrupt data. Its %s alarm was raised just as quorate disarmed the "+
+				"original alarm, so both were disarmed (%s). Compare the members' hashes now with `quorate client -- %s`",
+				how.Advice.Alarm, lastLine(stdout), how.Advice.Compare)
 		}
 		return notYet("alarm " + how.Advice.Alarm + " to be cleared")
 	})

@@ -92,8 +92,8 @@ func (c credentialsStep) verify(ctx context.Context) error {
 			v := c.observeAll(ctx, c.concerned())
 			missing := append(v.silent(c.concerned()), c.unlooked(v)...)
 			if due := c.due(v); len(missing) == 0 && len(due.Peers)+len(due.Extra) > 0 {
-				missing = append(missing, fmt.Sprintf("%s in %s to hold the DNS server's current credentials for %s (%s)", c.secret(),
-					c.step.Cluster, strings.Join(append(due.Peers, due.Extra...), ", "), due.Why))
+				missing = append(missing, fmt.Sprintf("%s in %s to be updated with the DNS server's credentials for %s (%s)",
+					c.secret(), c.step.Cluster, strings.Join(append(due.Peers, due.Extra...), ", "), due.Why))
 			}
 			return missing, nil
 		},

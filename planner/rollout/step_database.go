@@ -80,8 +80,8 @@ func (i initStep) refuse(state regions.ClusterState) error {
 			state.Cluster, record.ClusterID)
 	}
 	if record.IntentReplica != "" && record.IntentReplica != i.target().String() {
-		return fmt.Errorf("refusing to initialise the database in pod %s, because that could create a second database: an earlier run "+
-			"started to initialise the database in pod %s", i.target(), record.IntentReplica)
+		return fmt.Errorf("refusing to initialise the database in pod %s: an earlier run already started the initialisation in pod %s. "+
+			"Initialising both pods could create a second database", i.target(), record.IntentReplica)
 	}
 	return nil
 }

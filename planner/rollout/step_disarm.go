@@ -93,8 +93,8 @@ func (s disarmStep) disarm(ctx context.Context, v view) error {
 	}
 	for line := range strings.Lines(strings.TrimSpace(stdout)) {
 		if meant, _ := regexp.MatchString(s.how.Alarm, line); !meant {
-			return fmt.Errorf("quorate also disarmed another alarm, which was raised at the same moment: %s. Investigate that alarm "+
-				"before you do anything else", regions.InLine(strings.TrimSpace(line)))
+			return fmt.Errorf("a second alarm was raised just as quorate disarmed the original alarm, so both were disarmed. "+
+				"Investigate the second alarm before you do anything else: %s", regions.InLine(strings.TrimSpace(line)))
 		}
 	}
 	return nil

@@ -79,7 +79,7 @@ func (h keepVersionStep) perform(ctx context.Context) error {
 			missing := ""
 			v = h.observeAll(ctx, h.clusters())
 			if version, missing = h.read(ctx, v, how.Version); missing == "" && version == "" {
-				missing = "an earlier upgrade to be finalized (possible blockers: " + how.Blocked + ")"
+				missing = "the previous database upgrade to be finalized. Finalization can be blocked by " + how.Blocked
 			}
 			if missing != "" {
 				return []string{missing}, nil

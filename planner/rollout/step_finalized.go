@@ -55,8 +55,8 @@ func (f finalizeStep) verify(ctx context.Context) error {
 		return f.database().recordUpgrade(ctx, nil)
 	}
 	if kept, _ := f.read(ctx, v, f.Profile.Upgrade.Finalization.Held); kept != "" {
-		return fmt.Errorf("cannot finalize the upgrade: the database's data version was pinned at %s outside quorate. Remove that pin "+
-			"in the database", kept)
+		return fmt.Errorf("cannot finalize the upgrade: a database setting that quorate did not set pins the data version at %s. Reset "+
+			"that setting in the database, then re-run the command", kept)
 	}
 	w := finalizing{finalizeStep: f, hand: hand}
 	err := w.await(ctx, f.timeout(), time.Second)

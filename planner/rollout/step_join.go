@@ -52,8 +52,8 @@ func (j joinStep) perform(ctx context.Context) error {
 func (j joinStep) begin(ctx context.Context, seen view) error {
 	id := j.target()
 	if planner.StartsStatic(j.Profile, seen.states[id.Cluster], id) {
-		return outdated("cannot add " + id.String() + " yet: its pod template has a static member list, so its StatefulSet must be " +
-			"updated first")
+		return outdated("cannot add " + id.String() + ": its StatefulSet still uses a static member list, and must be updated to " +
+			"dynamic membership first")
 	}
 	if err := j.intend(j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
 		return err
@@ -74,7 +74,8 @@ func (j joinStep) admit(ctx context.Context, seen view, members regions.Database
 	}
 	switch m := own[0]; {
 	case j.step.Payload.Replaces && len(given(members, state.Record.MoveOf(id))) > 0:
-		return outdated("the previous member of replica " + id.String() + " has not been removed from the database yet")
+		return outdated("cannot add the replacement for " + id.String() + ": the member that it replaces is still in the database's " +
+			"member list")
 	case m.Learner && !m.Started:
 		return j.putList(ctx, seen, regions.JoiningList(id, members))
 	case !m.Started || len(regions.DisksOf(state, id, j.Now())) == 0:

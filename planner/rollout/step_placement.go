@@ -29,8 +29,8 @@ func (p placementStep) perform(ctx context.Context) error {
 		})
 		switch {
 		case err != nil && ctx.Err() == nil && !p.stopping(ctx):
-			return fmt.Errorf("%w. The database does not tolerate the loss of a region yet. Check for full disks and for placement "+
-				"constraints in the database that block rebalancing. Then re-run the command to continue", err)
+			return fmt.Errorf("%w. Until rebalancing finishes, the database does not tolerate the loss of a region. Check whether full "+
+				"disks or the database's placement constraints block rebalancing. Then re-run the command", err)
 		case err != nil:
 			return err
 		}

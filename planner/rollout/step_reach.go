@@ -61,9 +61,8 @@ func (r reachStep) perform(ctx context.Context) error {
 		},
 	})
 	if err != nil && ctx.Err() == nil && !r.stopping(ctx) {
-		return fmt.Errorf("%w. This run has not switched any replica to its new DNS name. Check that the running pods can resolve the "+
-			"DNS zone through their cluster DNS (`quorate dns stub`). Also check that the certificates are valid for the new names "+
-			"(`quorate certs check`)", err)
+		return fmt.Errorf("%w. This run has not switched any replica to its new DNS name. Use `quorate dns stub` to check that each "+
+			"cluster's DNS forwards the DNS zone. Use `quorate certs check` to check that the certificates cover the new names", err)
 	}
 	return err
 }
@@ -93,7 +92,7 @@ func (r reachStep) answers(ctx context.Context, seen view, c call) string {
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
 	case got != own && own != "":
-		return fmt.Sprintf("%s to reach %s at %s (that DNS name currently leads to a different member)", c.from, c.to, c.name)
+		return fmt.Sprintf("%s to reach %s at %s (a different database member currently responds at that DNS name)", c.from, c.to, c.name)
 	}
 	return ""
 }

@@ -45,8 +45,8 @@ func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id r
 		if bound && disk.Volume != "" && r.Retention != nil {
 			switch done, err := r.restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
-				r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("cannot restore the original reclaim policy of PV %s of %s: %s. The "+
-					"PV may still have the reclaim policy Retain; check with `quorate volumes`", regions.InLine(disk.Volume), id,
+				r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica %s): "+
+					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", regions.InLine(disk.Volume), id,
 					regions.OneLine(err.Error()))))
 			case err != nil:
 				return fmt.Errorf("cannot restore the reclaim policy of PV %s in %s: %w", regions.InLine(disk.Volume), id.Cluster, err)
@@ -98,6 +98,6 @@ func (r recallStep) finishRetaining(ctx context.Context, state regions.ClusterSt
 	if err := r.noteMove(ctx, id, regions.MoveReplaced, func(*regions.Move) {}); err != nil {
 		return err
 	}
-	return needsReplace{fmt.Errorf("PVC %s of %s is already deleted, so the replacement cannot be cancelled; its PV stays retained",
-		regions.InLine(disks[0].Claim), id), id}
+	return needsReplace{fmt.Errorf("cannot cancel the replacement of %s, because PVC %s is already deleted. The PV is retained", id,
+		regions.InLine(disks[0].Claim)), id}
 }

@@ -21,7 +21,8 @@ func (r releaseStep) satisfied(ctx context.Context) (bool, string) {
 	if set == nil || !planner.Released(state, *set) {
 		return false, ""
 	}
-	return true, fmt.Sprintf("the rolling-update partition of StatefulSet %s/%s is already released", r.step.Cluster, set.Name)
+	return true, fmt.Sprintf("StatefulSet %s/%s is already released: quorate no longer pins its rolling-update partition",
+		r.step.Cluster, set.Name)
 }
 
 func (r releaseStep) perform(ctx context.Context) error {
@@ -57,8 +58,8 @@ func (r releaseStep) harmless(_ context.Context, seen view, set *regions.Statefu
 		return notYet("the StatefulSet controller to observe the latest generation of " + set.Name)
 	}
 	if pending := planner.Pending(seen.states[r.step.Cluster], *set); pending != "" {
-		return outdated(pending + ", so the StatefulSet controller would restart the pod as soon as the rolling-update partition is " +
-			"released")
+		return outdated(pending + ". Releasing the rolling-update partition now would make the StatefulSet controller restart pods " +
+			"immediately")
 	}
 	return r.keepsDisks(seen, planner.Expected(seen.states[r.step.Cluster]))
 }
@@ -66,8 +67,9 @@ func (r releaseStep) harmless(_ context.Context, seen view, set *regions.Statefu
 func (r releaseStep) verify(ctx context.Context) error {
 	return r.pools().onFresh(ctx, r.step.Payload.Pool, func(_ context.Context, _ view, set *regions.StatefulSetState) error {
 		if set.Partition > 0 {
-			r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("the rolling-update partition of StatefulSet %s/%s stays at %d, because "+
-				"field manager %v set that value", r.step.Cluster, set.Name, set.Partition, set.PartitionManagers)))
+			r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("StatefulSet %s/%s still has rolling-update partition %d. quorate left "+
+				"that value unchanged, because another field manager set it: %v", r.step.Cluster, set.Name, set.Partition,
+				set.PartitionManagers)))
 		}
 		return nil
 	})

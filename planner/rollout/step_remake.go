@@ -156,8 +156,9 @@ func (r remaking) create(ctx context.Context, gone orphaned, object map[string]a
 	case stands(state, was) && failed:
 		return nil
 	case planner.FindSet(state, was.Name) != nil:
-		return fmt.Errorf("%s recreated the StatefulSet before quorate did, which can terminate replicas. Stop that client from "+
-			"reconciling the StatefulSet", cmp.Or(planner.FindSet(state, was.Name).AppliedBy, "another client"))
+		return fmt.Errorf("quorate deleted the StatefulSet in order to recreate it, but %s recreated it first. This can terminate "+
+			"replicas. Stop that client from reconciling the StatefulSet", cmp.Or(planner.FindSet(state, was.Name).AppliedBy,
+			"another client"))
 	}
 	if err := r.install(ctx, planner.WithTemplate(object, gone.template), was.Replicas); err != nil {
 		return err

@@ -159,7 +159,8 @@ func (r remountStep) detach(ctx context.Context, before view) error {
 func (r remountStep) expandDetached(ctx context.Context, before, seen view, overdue bool) error {
 	state := seen.states[r.step.Cluster]
 	if id, found := wentDown(before, seen, r.target()); found {
-		return outdated("replica " + id.String() + " went down during this step, and cannot recover until its StatefulSet is recreated")
+		return outdated("replica " + id.String() + " went down while its StatefulSet was temporarily deleted for the volume expansion. " +
+			"The replica cannot recover until the StatefulSet is recreated")
 	}
 	if planner.FindPod(state, r.target()) != nil {
 		return notYet("pod " + r.target().String() + " to terminate")

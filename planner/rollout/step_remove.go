@@ -91,7 +91,8 @@ func (r removeStep) asPlanned(ctx context.Context, seen view) error {
 		return !now.Down[id] || slices.Contains(r.step.Payload.Targets, id)
 	})
 	if planned := r.step.Exposure; len(down) > 0 && planned != nil && now.Exposure().Slack < planned.Slack {
-		return notYet(joinReplicas(down) + " to become ready again (to remove unavailable replicas first instead, re-run the command)")
+		return notYet(joinReplicas(down) + " to become ready again. If you want to remove the unavailable replicas first, interrupt the " +
+			"run and re-run the command")
 	}
 	return r.healthy(ctx, seen)
 }
@@ -129,12 +130,13 @@ func (r removeStep) identified(seen view, members regions.DatabaseMembers, id re
 		return nil
 	}
 	if pod := planner.FindPod(state, id); pod != nil && pod.Up() {
-		return fmt.Errorf("cannot find the database member of running replica %s: the database has no member named %s. If "+
-			"spec.advertised in the topology is wrong, correct it. Otherwise, remove the member manually", id, r.database().host(id))
+		return fmt.Errorf("replica %s is running, but the database has no member with the expected host name %s. If spec.advertised in "+
+			"the topology specifies the wrong host name, correct that field. Otherwise, remove the replica's member from the database "+
+			"manually", id, r.database().host(id))
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		return fmt.Errorf("the database has no member that matches replica %s. It has dead members without a name (%s), and one of them "+
-			"may be this replica. Remove those members manually", id, strings.Join(dead, ", "))
+		return fmt.Errorf("cannot identify the database member of replica %s. It may be one of the dead members that have no address "+
+			"(IDs: %s). Remove those members from the database manually", id, strings.Join(dead, ", "))
 	}
 	return nil
 }

@@ -73,8 +73,8 @@ func (g giveUpStep) former(ctx context.Context, seen view, id regions.ReplicaID)
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
 	if dead := nameless(members, seen); len(dead) > 0 {
-		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database has dead members without a name (%s). If one of them belonged "+
-			"to replica %s, remove that member manually", strings.Join(dead, ", "), id)))
+		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database lists dead members that have no address (IDs: %s). If one of "+
+			"them belonged to replica %s, remove that member from the database manually", strings.Join(dead, ", "), id)))
 	}
 	return own.IDs(), nil
 }
@@ -90,7 +90,8 @@ func (n newDiskStep) perform(ctx context.Context) error {
 		state := seen.states[n.step.Cluster]
 		move := state.Record.MoveOf(n.target())
 		if move == nil {
-			return outdated("the state ConfigMap no longer records which volume of " + n.target().String() + " is being replaced")
+			return outdated("the replacement of " + n.target().String() + " is no longer recorded in the state ConfigMap, so quorate " +
+				"cannot identify the volume to replace")
 		}
 		if state.MemberList.Founds() {
 			return outdated("the member list in " + state.Cluster + " is still in bootstrap mode, so a replica with an empty volume " +

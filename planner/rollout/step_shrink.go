@@ -46,8 +46,8 @@ func (s shrinkStep) perform(ctx context.Context) error {
 }
 
 // The member is decommissioned by now, so the scale-down can only be finished.
-const nextForDeniedShrink = "run `quorate apply --keep-pvc-names` to finish the scale-down and leave the PVC in place. Or allow the " +
-	"denied request, then re-run the command"
+const nextForDeniedShrink = "allow the denied request, then re-run the command. To finish the scale-down without renaming the PVC " +
+	"instead, run `quorate apply --keep-pvc-names`"
 
 // endUnmounted is a reason to look again until the StatefulSet has shrunk, if no pod has mounted the replica's claims. They would go at
 // once, and the StatefulSet would make new ones with which the replica starts as a new member.
@@ -204,8 +204,8 @@ func (k keeping) keepIfAllowed(ctx context.Context, disk regions.GivenUp, began 
 	if k.Now().Sub(began) < min(quotaLag, k.timeout()/2) {
 		return notYet("PVC " + regions.InLine(disk.KeptName()) + " in " + cluster + " to be admitted")
 	}
-	k.emit(k.stepEvent(EventNote, k.step, fmt.Sprintf("PV %s in %s stays retained without a PVC (see `quorate volumes`). Creating a PVC "+
-		"for it failed: %s", regions.InLine(disk.Volume), cluster, regions.OneLine(err.Error()))))
+	k.emit(k.stepEvent(EventNote, k.step, fmt.Sprintf("PV %s in %s is retained, but creating a PVC for it failed: %s. To list retained "+
+		"PVs, run `quorate volumes`", regions.InLine(disk.Volume), cluster, regions.OneLine(err.Error()))))
 	return nil
 }
 

@@ -74,8 +74,8 @@ func (u updateStep) partition(state regions.ClusterState, set *regions.StatefulS
 		switch {
 		case pod == nil || pod.Revision == set.UpdateRevision || id == target:
 		case ordinal > target.Ordinal:
-			return 0, outdated(fmt.Sprintf("pod %s is also at an old revision, and the StatefulSet controller would restart it before "+
-				"%s", id, target))
+			return 0, outdated(fmt.Sprintf("cannot update only %s: pod %s has a higher ordinal and is also outdated, so the StatefulSet "+
+				"controller would restart that pod first", target, id))
 		default:
 			partition = target.Ordinal // holds this one
 		}

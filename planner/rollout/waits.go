@@ -213,7 +213,8 @@ func retryChanged(err error, cluster string) ([]string, error) {
 	case errors.As(err, &reason):
 		return []string{string(reason)}, nil
 	case errors.Is(err, ErrChanged):
-		return []string{"concurrent changes in cluster " + cluster + " to stop (retrying after a write conflict)"}, nil
+		return []string{"another client to stop modifying the same objects in cluster " + cluster + " (retrying after a write " +
+			"conflict)"}, nil
 	}
 	return nil, err
 }

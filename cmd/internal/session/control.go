@@ -114,8 +114,8 @@ func (s *Session) tell(
 		heard = told
 	} else if len(told) > 0 {
 		err = errors.Join(err, failure.Advise(failure.Silent(fmt.Errorf("the request must be recorded in a majority of clusters, but "+
-			"was recorded only in %s", strings.Join(told, ", "))), "re-run the command when the other clusters are reachable. Until "+
-			"then, a run sees the request only if it can reach a cluster that recorded the request"))
+			"was recorded only in %s", strings.Join(told, ", "))), "re-run the command when a majority of clusters are reachable. Until "+
+			"then, do not rely on the request taking effect"))
 	}
 	return heard, errors.Join(err, Silence(observed))
 }

@@ -16,8 +16,8 @@ func (d *Deployment) whole(way regions.WayBack) ([]byte, error) {
 		return nil, fmt.Errorf("cannot load the topology of run %s: %w", regions.InLine(way.To.ID), err)
 	}
 	if len(missing) > 0 {
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("run %s used patches that set Secret values, which the run history does "+
-			"not store. The rollback needs these patches, but they are missing from %s: %s", regions.InLine(way.To.ID), d.File,
+		return nil, failure.Advise(failure.Invalid(fmt.Errorf("cannot roll back to run %s: the run history does not store the Secret "+
+			"values that its patches set. These patches must be in %s, but are missing: %s", regions.InLine(way.To.ID), d.File,
 			regions.OneLine(strings.Join(missing, "; ")))),
 			"restore these patches in the topology file as they were for that run (for example with git), then re-run the command")
 	}

@@ -98,8 +98,9 @@ func LeftOut(plan *planner.Plan) error {
 	case len(silent)+len(plan.Evacuated())+len(plan.DisksAtRisk) == 0 && plan.Until() != "":
 		return failure.Advise(failure.Silent(errors.New("some steps were deferred")), "re-run the command when "+plan.Until())
 	case len(silent)+len(plan.Evacuated()) == 0:
-		return failure.Advise(failure.Silent(errors.New("some steps were deferred because volumes are at risk of deletion")),
-			"see the notes in the plan")
+		return failure.Advise(failure.Silent(errors.New("some steps were deferred because volumes are at risk of deletion: some "+
+			"replicas have a terminating or lost PVC")),
+			"run `quorate plan` and follow its notes")
 	case len(silent) == 0:
 		evacuated := plan.Evacuated()
 		return failure.Advise(failure.Silent(fmt.Errorf("some steps were deferred because %s is evacuated", strings.Join(evacuated, ", "))),

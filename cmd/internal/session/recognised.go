@@ -109,7 +109,8 @@ func (r *Recognised) await(ctx context.Context, name string) {
 		}
 		if err.Error() != told {
 			told = err.Error()
-			r.w.Log.Warn("cluster is reachable again, but is not being watched", "cluster", name, "error", err)
+			r.w.Log.Warn("cluster is reachable again, but quorate cannot resume watching it yet and will retry", "cluster", name,
+				"error", err)
 		}
 		r.hearAgain(ctx)
 	}
@@ -149,8 +150,8 @@ func (r *Recognised) judge(o planner.Observation) error {
 		return a.why
 	}
 	if err := nameservers.SeedsKnown(known, r.silence()); err != nil && r.w.Now().Sub(a.answers) < recordPatience {
-		a.why = fmt.Errorf("the cluster's identity (UID) cannot be verified until another cluster's state ConfigMap is read. After %s, "+
-			"the cluster will be accepted without verification. Cause: %w", recordPatience, err)
+		a.why = fmt.Errorf("waiting up to %s to verify this cluster's UID against another cluster's state ConfigMap. If none can be "+
+			"read in that time, the cluster is accepted unverified. Cause: %w", recordPatience, err)
 		return a.why
 	}
 	r.known = known

@@ -19,7 +19,8 @@ func (s *Session) recallFormer(ctx context.Context, w *Clusters, observed []plan
 	}
 	d, err := s.former(w, w.withoutValues(way))
 	if err != nil {
-		w.Log.WarnContext(ctx, "could not determine the previous pod configuration from the recorded topology", "run", way.To.ID, "err",
+		w.Log.WarnContext(ctx, "a StatefulSet is missing, and the pod template of its running pods could not be rebuilt from the last "+
+			"recorded topology", "run", way.To.ID, "err",
 			err)
 		return
 	}

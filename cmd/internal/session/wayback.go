@@ -50,7 +50,8 @@ func (s foresight) runsNow(ctx context.Context, w *Clusters, way regions.WayBack
 		return err
 	}
 	if others := planner.OtherTemplates(back.Input(observed)); len(others) > 0 {
-		return fmt.Errorf("the current pod templates differ from those of run %s: %s", way.To.ID, strings.Join(others, ", "))
+		return fmt.Errorf("these StatefulSets no longer have the pod templates of run %s, the rollback target: %s", way.To.ID,
+			strings.Join(others, ", "))
 	}
 	return nil
 }

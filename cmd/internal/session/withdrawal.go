@@ -34,7 +34,8 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 	if why == "" {
 		return nil, awaitDeleted(ctx, p.w, cluster, namespaceRef(name))
 	}
-	return []string{fmt.Sprintf("%s: deleted the CA key, but not namespace %s: %s", cluster, name, regions.OneLine(why))}, nil
+	return []string{fmt.Sprintf("%s: the CA key was deleted. Its namespace %s was not deleted: %s", cluster, name,
+		regions.OneLine(why))}, nil
 }
 
 func (p withdrawalPort) EndLeases(ctx context.Context, cluster, holder string) (stays []string, err error) {
