@@ -51,6 +51,9 @@ func (r *baseReader) report(file string, line int, format string, args ...any) {
 	if goStruct.MatchString(err.Error()) {
 		err = errors.New(goStruct.ReplaceAllString(err.Error(), "expected a mapping, but found a value of type $1$2"))
 	}
+	if text := strings.Replace(err.Error(), "yaml: unmarshal errors:\n  ", "", 1); text != err.Error() {
+		err = errors.New(text)
+	}
 	if found, ok := regions.DiagnoseText(r.tree.files[file], line); ok && !strings.Contains(err.Error(), found.Hint) {
 		err = fmt.Errorf("%w; %s", err, found.Hint)
 	}

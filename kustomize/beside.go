@@ -106,7 +106,8 @@ func (r *besideReader) file(name string) error {
 		return misnamed(name + " is not a file")
 	}
 	if r.size += int(info.Size()); r.size > maxBesideBytes {
-		return fmt.Errorf("%s takes the total size of components and patches over the limit of %d MiB", name, maxBesideBytes>>20)
+		return fmt.Errorf("the total size of components and patches exceeds the limit of %d MiB (reached at file %s). Remove files that "+
+			"are not needed", maxBesideBytes>>20, name)
 	}
 	if r.files[name], err = fs.ReadFile(r.root, real); err != nil {
 		return fmt.Errorf("cannot read %s: %w", name, err)

@@ -17,7 +17,7 @@ import (
 // objects are as build.Objects returns them. The error lists everything found, each with the cluster.
 func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map[string]any) error {
 	if errs := checkVersions(objects); len(errs) > 0 {
-		return inCluster(c, errs).ErrorOrNil() // nothing else would be right then
+		return asError(inCluster(c, errs)) // nothing else would be right then
 	}
 	sets := map[string]map[string]any{}
 	for _, o := range objects {
@@ -47,7 +47,7 @@ func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map
 	errs = append(errs, checkTypes(objects)...)
 	errs = append(errs, checkWorkloads(objects)...)
 	errs = append(errs, checkUnits(objects)...)
-	return inCluster(c, errs).ErrorOrNil()
+	return asError(inCluster(c, errs))
 }
 
 // inCluster adds the cluster to each problem, so that each can be read alone.
@@ -57,6 +57,14 @@ func inCluster(c regions.Cluster, errs []error) *multierror.Error {
 		all = multierror.Append(all, fmt.Errorf("cluster %s: %w", c.Name, err))
 	}
 	return all
+}
+
+// asError returns the collected problems as one error in quorate's own format; nil if there are none.
+func asError(all *multierror.Error) error {
+	if all != nil {
+		all.ErrorFormat = regions.FormatErrors
+	}
+	return all.ErrorOrNil()
 }
 
 // wantedImage is the image that a pool's StatefulSet must have; empty: any.

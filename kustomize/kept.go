@@ -54,7 +54,7 @@ func CheckKept(t *regions.Topology, p Profile, c regions.Cluster, before, after 
 		errs = append(errs, fmt.Errorf("ConfigMap %s is managed by quorate at run time, and applying the overlay would overwrite it. "+
 			"Remove the ConfigMap from your manifests", list))
 	}
-	return inCluster(c, errs).ErrorOrNil()
+	return asError(inCluster(c, errs))
 }
 
 // kept compares one object with what it was before.

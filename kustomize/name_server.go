@@ -187,7 +187,7 @@ func renderedServices(files map[string][]byte, t *regions.Topology) (map[string]
 	r := newBaseReader(tree)
 	r.readDir("base", around{})
 	if !t.SetPerZone() {
-		return r.services(), r.problems.ErrorOrNil()
+		return r.services(), asError(r.problems)
 	}
 	r.readDir("base/statefulset", around{}) // only the overlays name it, once for each zone
 	services := r.services()
@@ -196,7 +196,7 @@ func renderedServices(files map[string][]byte, t *regions.Topology) (map[string]
 			services[pool.Name] = services[t.Metadata.Name]
 		}
 	}
-	return services, r.problems.ErrorOrNil()
+	return services, asError(r.problems)
 }
 
 // governingServices returns the governing Services of the pools of all clusters, as pool=service, sorted. The names are those
@@ -218,7 +218,7 @@ func governingServices(services map[string]string, t *regions.Topology) ([]strin
 		}
 		out = append(out, pool+"="+services[pool])
 	}
-	return out, all.ErrorOrNil()
+	return out, asError(all)
 }
 
 // checkServices checks that the name server in a cluster's built objects watches the Services that govern the built StatefulSets.
@@ -238,8 +238,8 @@ func checkServices(t *regions.Topology, objects []map[string]any) []error {
 	for _, pair := range watched {
 		pool, service, _ := strings.Cut(pair, "=")
 		if built, ok := governing[pool]; ok && built != service {
-			errs = append(errs, fmt.Errorf("StatefulSet %s has serviceName %q after patching, but the DNS server would watch the "+
-				"unpatched name, %q. Set serviceName in the manifest in spec.base, not in a patch", pool, built, service))
+			errs = append(errs, fmt.Errorf("StatefulSet %s has serviceName %q after patching, but the in-cluster DNS server would still "+
+				"look for pods behind Service %q. Set serviceName in the manifest in spec.base, not in a patch", pool, built, service))
 		}
 	}
 	return errs

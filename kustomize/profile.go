@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"strings"
 
 	"github.com/hashicorp/go-multierror"
@@ -194,13 +195,25 @@ func readProfile(dir fs.FS, place string, how reach) (Profile, error) {
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	dec.KnownFields(true)
 	if err := dec.Decode(&p); err != nil {
-		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, err)
+		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, withoutGoTypes(err))
 	}
 	p.manifests = dir
 	if err := p.check(); err != nil {
 		return Profile{}, fmt.Errorf("invalid profile %s: %w", place, err)
 	}
 	return p, nil
+}
+
+// fieldNotFound matches the YAML decoder's error for an unknown field, which prints a Go type.
+var fieldNotFound = regexp.MustCompile(`field (.+) not found in type .*`)
+
+// withoutGoTypes rewords the YAML decoder's errors about unknown fields, and drops its heading.
+func withoutGoTypes(err error) error {
+	mismatch, ok := errors.AsType[*yaml.TypeError](err)
+	if !ok {
+		return err
+	}
+	return errors.New(fieldNotFound.ReplaceAllString(strings.Join(mismatch.Errors, "\n"), `unknown field "$1"`))
 }
 
 // check reports everything that is wrong with a decoded profile.
@@ -251,7 +264,7 @@ func (p Profile) check() error {
 	}
 	all = multierror.Append(all, p.Members.check("members", p.SeedPort)...)
 	all = multierror.Append(all, p.Upgrade.check("upgrade", p.SeedPort)...)
-	return all.ErrorOrNil()
+	return asError(all)
 }
 
 // checkDrills checks the hooks for taking a region away on purpose, for measuring the effect, and for the room that is left.

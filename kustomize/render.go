@@ -111,7 +111,7 @@ func renderOverlays(r *Rendering, t *regions.Topology, p Profile, own userBase) 
 			delete(r.Files, path.Join(o.Dir, "namespace.yaml"))
 		}
 	}
-	return all.ErrorOrNil()
+	return asError(all)
 }
 
 // policyFile is the template of the database's NetworkPolicy. An overlay only has it if the topology asks for one.
@@ -158,7 +158,7 @@ func renderable(t *regions.Topology, p Profile, base fs.FS) error {
 	if m := t.Spec.Network.Mode; m != "" && m != "flat" {
 		all = multierror.Append(all, fmt.Errorf("spec.network.mode: %q is not supported yet; use \"flat\"", m))
 	}
-	return all.ErrorOrNil()
+	return asError(all)
 }
 
 // ownManifestProblems returns the problems with a profile that has its own manifests.

@@ -39,7 +39,7 @@ func readUserBase(root fs.FS, dir string) (userBase, error) {
 	r.readDir(dir, around{})
 	b := userBase{dns: map[string]map[string]dnsSettings{"": r.dnsOfSets()}}
 	r.readClusterDirs(b.dns)
-	if err := r.problems.ErrorOrNil(); err != nil {
+	if err := asError(r.problems); err != nil {
 		return userBase{}, err
 	}
 	b.statefulSets, b.services, b.hasNamespace = r.statefulSets(), r.services(), r.hasNamespace
@@ -130,8 +130,9 @@ func chooseContainer(pool, wanted string, containers []string) (string, error) {
 	case wanted != "" && slices.Contains(containers, wanted):
 		return wanted, nil
 	case wanted != "":
-		return "", fmt.Errorf("spec.container: StatefulSet %s has no container %q (available: %s). If your StatefulSets run different "+
-			"images, set the images in spec.base, and remove spec.image and spec.container", pool, wanted, strings.Join(containers, ", "))
+		return "", fmt.Errorf("spec.container: StatefulSet %s has no container %q (available: %s). Correct the container name. If your "+
+			"StatefulSets run different images, set the images in spec.base, and remove spec.image and spec.container", pool, wanted,
+			strings.Join(containers, ", "))
 	case len(containers) == 1:
 		return containers[0], nil
 	default:

@@ -66,8 +66,9 @@ func RecordedDatabase(states []ClusterState) (id string, err error) {
 		return id, nil
 	}
 	other := told[slices.IndexFunc(told, func(s ClusterState) bool { return !same(s, most) })]
-	return id, fmt.Errorf("the state ConfigMaps disagree on the database ID: cluster %s records %s, but cluster %s records %s. Find out "+
-		"which database is the correct one", most.Cluster, InLine(id), other.Cluster, InLine(other.Record.Database.ClusterID))
+	return id, fmt.Errorf("the state ConfigMaps disagree on the database ID: cluster %s records %s, but cluster %s records %s. The "+
+		"clusters may be running two separate databases. Find out which database is the correct one before you change anything",
+		most.Cluster, InLine(id), other.Cluster, InLine(other.Record.Database.ClusterID))
 }
 
 // RecordedSlots returns the replicas behind the seed names, slot 0 first, as most records that have any have them. If no list

@@ -118,8 +118,8 @@ func promiseCodes() []CodeDoc {
 		{codeVotersMismatch, SeverityError, "survive.voters must equal the total number of replicas when survive.model is " +
 			"\"quorum-group\", because every replica votes"},
 		{codeVotersOverReplicas, SeverityError, "survive.voters exceeds the total number of replicas"},
-		{codeEvenVoters, SeverityWarning, "the database has an even number of voters, which tolerates no more failures than one voter " +
-			"fewer"},
+		{codeEvenVoters, SeverityWarning, "the database has an even number of voters, which adds no fault tolerance: 4 voters tolerate " +
+			"one failure, as 3 do"},
 		{codePromiseNotKept, SeverityError, "the replicas are too few or too concentrated to tolerate the failure that survive.failure " +
 			"specifies"},
 		{codeUpdatePromiseNotKept, SeverityError, "during an update (with maxUnavailable replicas down), the database would not " +

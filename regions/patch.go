@@ -86,8 +86,8 @@ func (p Patch) manifest(top *yaml.Node) (problem, hint string) {
 		{"metadata.name", valueOf(valueOf(top, "metadata"), "name").Value, true},
 	} {
 		if f.needed && f.value == "" {
-			return "the patch has no " + f.name, "include the apiVersion, kind and metadata.name of the object to patch (with a target, " +
-				"any name works)"
+			return "the patch has no " + f.name, "include the apiVersion, kind and metadata.name of the object to patch. If the patch " +
+				"has a target, any name works"
 		}
 	}
 	return "", ""

@@ -49,11 +49,12 @@ func (g growth) text(t *Topology) []string {
 	}
 	switch {
 	case g.zones > 0 && len(declared.Zones) == 0:
-		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (listed in its zones field)", shorten(g.cluster), counted(g.zones,
-			"zone")))
+		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list them in the cluster's \"zones\" field)", shorten(g.cluster),
+			counted(g.zones,
+				"zone")))
 	case g.zones > 0:
-		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (%d in total, listed in its zones field)", shorten(g.cluster),
-			counted(g.zones, "more zone"), len(declared.Zones)+g.zones))
+		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list all %d in the cluster's \"zones\" field)",
+			shorten(g.cluster), counted(g.zones, "more zone"), len(declared.Zones)+g.zones))
 	}
 	return parts
 }

@@ -43,7 +43,7 @@ func (c promiseHint) text(l Layout, want Failure, anyDown int) string {
 			return could + "; to tolerate the loss of one region during an update, " + c.describeLayout(sizes)
 		}
 	}
-	return could + "; no small layout change is enough to tolerate the loss of one " + string(want)
+	return could + "; quorate found no small change to the replica layout that would tolerate the loss of one " + string(want)
 }
 
 // smallestChange returns the smallest change in words. If the database does not know its zones, that has to change first:

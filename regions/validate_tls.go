@@ -12,7 +12,7 @@ func (c checker) security() {
 	switch mode := c.t.Spec.TLS.Mode; {
 	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.database().Certificates.Optional && !Spreads(c.t):
 		c.errorf("spec.tls.mode", codeNotSupportedYet, "first apply the topology with `tls.mode: "+tlsDisabled+"` and `spread: "+
-			SpreadEnabled+"`. Enable TLS afterwards",
+			SpreadEnabled+"`. Then enable TLS in a second apply",
 			"with your own manifests (spec.base), `tls.mode: %s` requires `spread: enabled`. That setting gives the replicas the DNS "+
 				"names in spec.dns.zone that the certificates are issued for", mode)
 	case mode != "":

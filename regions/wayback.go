@@ -24,7 +24,7 @@ type WayBack struct {
 }
 
 var errNoWayBack = errors.New("there is nothing to roll back to: no earlier successful run in the history used different StatefulSets " +
-	"or replica counts")
+	"or replica counts. To undo another kind of change, revert it in the topology file")
 
 // FindWayBack looks through the records for the run whose topology is to be restored: the named one, or the latest one that
 // succeeded with other StatefulSets or numbers of replicas than the last run wants. After a rollback it finds the same run again,
@@ -63,7 +63,8 @@ func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBac
 func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
 		if r.Doubt != "" && r.Topology != "" && r.worked() && r.Sets != last.Sets {
-			return fmt.Errorf("cannot confirm the rollback target: it would be run %s, but %s", InLine(r.ID), r.Doubt)
+			return fmt.Errorf("cannot confirm the rollback target: run %s is the candidate, but %s. Review that run with `quorate "+
+				"history RUN --topology` before you select it with `quorate rollback --to RUN`", InLine(r.ID), r.Doubt)
 		}
 	}
 	return errNoWayBack
@@ -73,7 +74,8 @@ func onlyInDoubt(runs []KnownRun, last KnownRun) error {
 func (w WayBack) found(runs []KnownRun, states []ClusterState) (WayBack, error) {
 	w.Worked = slices.ContainsFunc(runs, func(r KnownRun) bool { return r.Worked() && r.Sets == w.Leaves })
 	if w.Text = topologyText(states, w.To.Topology); w.Text == "" {
-		return w, fmt.Errorf("the topology of run %s is no longer stored in the state ConfigMap", w.To.ID)
+		return w, fmt.Errorf("the topology of run %s is no longer stored in the state ConfigMap. Choose a more recent run, or restore "+
+			"that version of the topology file from version control", w.To.ID)
 	}
 	return w, nil
 }
@@ -103,7 +105,8 @@ func unsureOf(runs []KnownRun) error {
 	known := slices.IndexFunc(runs, func(r KnownRun) bool { return r.Doubt == "" && r.Topology != "" })
 	for i, r := range runs {
 		if r.Doubt != "" && !r.Denied && r.Topology != "" && (known < 0 || i < known) {
-			return fmt.Errorf("cannot confirm that %s is the latest run: %s", InLine(r.ID), r.Doubt)
+			return fmt.Errorf("cannot confirm that %s is the latest run: %s. Select the rollback target yourself with `quorate rollback "+
+				"--to RUN`", InLine(r.ID), r.Doubt)
 		}
 	}
 	return nil
@@ -153,12 +156,12 @@ func named(runs []KnownRun, id string) (KnownRun, error) {
 	at := slices.IndexFunc(runs, func(r KnownRun) bool { return r.ID == id })
 	switch {
 	case at < 0:
-		return KnownRun{}, fmt.Errorf("run %q is not in the run history", id)
+		return KnownRun{}, fmt.Errorf("run %q is not in the run history. Check the run ID", id)
 	case runs[at].Outcome != OutcomeDone:
-		return KnownRun{}, fmt.Errorf("run %s did not succeed, so its topology is not known to work", id)
+		return KnownRun{}, fmt.Errorf("run %s did not succeed, so its topology is not known to work. Choose a run that succeeded", id)
 	case runs[at].Untried:
 		return KnownRun{}, fmt.Errorf("run %s skipped some replicas because a cluster was unreachable, so its topology is not known to "+
-			"work", id)
+			"work. Choose a run that updated all replicas", id)
 	}
 	return runs[at], nil
 }

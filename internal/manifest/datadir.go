@@ -155,7 +155,7 @@ func (w *Workload) DataNotOnPVC() []Finding {
 		mountsPVC := slices.ContainsFunc(w.pvcMounts(), func(m pvcMount) bool { return m.container == w.database.Name })
 		if d.Required && !slices.ContainsFunc(d.paths, isResolved) && !mountsPVC && w.database.Name != "" {
 			out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name, "mount a PVC where the database writes",
-				"container %s mounts no PVC, so its %s cannot be on one", w.database.Name, d.Name))
+				"container %s mounts no PVC, so its %s is not on persistent storage", w.database.Name, d.Name))
 		}
 	}
 	return out

@@ -105,8 +105,8 @@ func (w *Workload) undefinedVariables() []Finding {
 				switch {
 				case at >= defined:
 					reason = "is defined later in env"
-					hint = "define " + name + " before the variable that uses it. Append that variable with a JSON patch on \"env/-\", " +
-						"because a strategic merge patch inserts new variables first"
+					hint = "define " + name + " before the variable that uses it. To add a variable at the end of env, use a JSON patch " +
+						"on \"env/-\". A strategic merge patch adds new variables at the start"
 				case at < 0 && !missing && variableName.MatchString(name) && !serviceLink.MatchString(name):
 					reason, hint = "is not defined", "define "+name+" in the container's env, or correct the name"
 				default:

@@ -55,7 +55,7 @@ func (w *Workload) unsafeFlags() []Finding {
 	}
 	for _, flag := range slices.Sorted(maps.Keys(checks.DestructiveFlags)) {
 		if by, always := w.command.enabled(flag); by.found && !always {
-			out = append(out, w.finding(regions.CodeUnsafeFlag, flag, "remove it", "%s may be set when a pod starts, and then %s",
+			out = append(out, w.finding(regions.CodeUnsafeFlag, flag, "remove it", "%s may be set when a pod starts. If set, it %s",
 				by.source, checks.DestructiveFlags[flag]))
 		}
 	}
@@ -111,7 +111,8 @@ func (w *Workload) invalidArguments() []Finding {
 	for _, word := range slices.Concat(line.calls...) {
 		if match := flagWithSpace.FindStringSubmatch(word); match != nil {
 			out = append(out, w.finding(regions.CodeInvalidArgument, match[1], "write "+match[1]+"=VALUE",
-				"flag %s and its value are one argument with a space in it, so %s exits at startup", match[1], line.rules.Title))
+				"flag %s is separated from its value by a space inside a single argument, so %s exits at startup", match[1],
+				line.rules.Title))
 		}
 	}
 	isInteger := func(value string) bool { _, err := strconv.ParseInt(value, 0, 64); return err == nil }

@@ -82,7 +82,7 @@ func (a *Ambiguous) Error() string {
 type Unfit struct{ Problems *multierror.Error }
 
 // Error lists the problems.
-func (u *Unfit) Error() string { return u.Problems.Error() }
+func (u *Unfit) Error() string { return regions.FormatErrors(u.Problems.WrappedErrors()) }
 
 // Unwrap gives the problems.
 func (u *Unfit) Unwrap() error { return u.Problems }

@@ -149,8 +149,8 @@ func (f *collected) note(needed references) {
 		}
 		want, ready := number(set, 1, "spec", "replicas"), number(set, 0, "status", "readyReplicas")
 		if ready < want {
-			add("only %d of %d replicas of StatefulSet %s are ready. quorate counts unready replicas as unavailable, and repairs them "+
-				"before it updates other replicas", ready, want, nameOf(set))
+			add("only %d of %d replicas of StatefulSet %s are ready. quorate counts unready replicas as unavailable. A rolling update "+
+				"repairs the unready replicas first", ready, want, nameOf(set))
 		}
 		for _, h := range ofKind(f.Objects, "HorizontalPodAutoscaler") {
 			if regions.IsKind(fields(h, "spec", "scaleTargetRef"), "StatefulSet") &&

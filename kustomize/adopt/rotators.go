@@ -16,8 +16,8 @@ func (f *collected) rotatorProblems() []string {
 	for _, set := range f.sets {
 		if names := startup.ActiveRotators(f.rotator(set), nameOf(set), f.CronJobs); len(names) > 0 {
 			out = append(out, regions.OneLine(fmt.Sprintf("CronJob %s %s. Before adding a cluster, run `kubectl --context %s -n %s "+
-				"delete cronjob %s`; %s", strings.Join(names, ", "), startup.RotatorRisk, f.Context, f.Namespace, strings.Join(names,
-				" "), startup.RotatorFollowUp)))
+				"delete cronjob %s`. %s", strings.Join(names, ", "), startup.RotatorRisk, f.Context, f.Namespace, strings.Join(names,
+				" "), startup.RotatorNextSteps)))
 		}
 	}
 	return out

@@ -77,7 +77,7 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 	}
 	if failure != regions.FailureRegion {
 		w.note("the layout in %s does not tolerate the loss of a region. That requires at least three regions, each with fewer than "+
-			"half of the replicas. To change the layout, use --into and --replicas of `quorate adopt`", SpreadFile)
+			"half of the replicas. To change the layout, re-run `quorate adopt` with different --into and --replicas values", SpreadFile)
 	}
 	for i, c := range old {
 		if w.clusters[i].sizes[w.set] < c.sizes[w.set] {
@@ -143,8 +143,9 @@ func (w *way) change() startup.Change {
 		if i == 0 {
 			first = change
 		} else if !reflect.DeepEqual(first, change) {
-			w.refuse(c.Name, "the database command differs from the command in %s. All clusters must use the same command, apart from "+
-				"host names, join addresses and locality. Move any other differences into environment variables", w.clusters[0].Name)
+			w.refuse(c.Name, "the database command differs from the command in cluster %s. All clusters must use the same command, "+
+				"apart from host names, join addresses and locality. Move any other differences into environment variables",
+				w.clusters[0].Name)
 		}
 	}
 	return first
@@ -175,11 +176,11 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 		case key == "region" && value == c.Region:
 		case key == "region" && !strings.ContainsAny(value, "$`"):
 			w.refuse(c.Name, "the replicas have locality %s, which differs from the region that you specified. The database's placement "+
-				"rules may depend on this name. To keep it, pass --cluster %s=%s@%s", tier, c.Name, c.Context, value)
+				"rules may depend on the current region name. To keep that name, pass --cluster %s=%s@%s", tier, c.Name, c.Context, value)
 		default:
-			w.note("%s: %s changes to region=%s and loses the tier %s. Before applying, remove that tier from the database's placement "+
-				"rules. If the tier is the availability zone, you can keep it by setting `locality: {zone: podLabel}` in %s", c.Name,
-				flag, c.Region, tier, SpreadFile)
+			w.note("%s: %s changes to region=%s and loses the locality tier %s. Before applying, remove that tier from the database's "+
+				"placement rules. If the tier is the availability zone, you can keep it by setting `locality: {zone: podLabel}` in %s",
+				c.Name, flag, c.Region, tier, SpreadFile)
 		}
 	}
 }

@@ -89,7 +89,7 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 	for _, flag := range flags.Listens {
 		value, _ := line.Value([]string{flag})
 		if _, at := startup.CutPort(value); at != "" && at != port {
-			return because("it listens on %s, and profile \"%s\" only supports port %s", value, known.Name, port)
+			return because("the database listens on %s, whereas profile \"%s\" only supports port %s", value, known.Name, port)
 		}
 	}
 	value, found := line.Value(flags.Advertised)

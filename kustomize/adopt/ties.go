@@ -33,8 +33,8 @@ func (w *way) checkOld() {
 		}
 	}
 	if !sameEverywhere(w.clusters[:w.old]) {
-		w.note("the new clusters get the same settings as %s, and the per-cluster patches in base/clusters do not apply to them. To "+
-			"change a setting in a new cluster, add a patch in %s", w.clusters[0].Name, SpreadFile)
+		w.note("the new clusters get the same settings as cluster %s. The per-cluster patches in base/clusters do not apply to the new "+
+			"clusters. To change a setting in a new cluster, add a patch in %s", w.clusters[0].Name, SpreadFile)
 	}
 	if w.db.certificates != "" {
 		w.note("the replicas' certificates must include the new cross-cluster DNS names. Before applying, verify with: quorate certs "+
@@ -123,8 +123,8 @@ func (w *way) checkServices(c collected) {
 			own = append(own, "the external-dns hostname "+name)
 		}
 		if len(own) > 0 {
-			w.note("Service %s would also have %s in each new cluster. If that is not intended, patch the Service in %s", nameOf(s),
-				strings.Join(own, " and "), SpreadFile)
+			w.note("Service %s has %s, and its copy in each new cluster would too. If that is not intended, patch the Service in %s",
+				nameOf(s), strings.Join(own, " and "), SpreadFile)
 		}
 	}
 }

@@ -20,7 +20,8 @@ func ReadAddress(how kustomize.Address, stdout, host string, port int) (member s
 		}
 		right = r.text(how.Column) == how.Wanted(host, port)
 		if !right && r.isTrue(how.Unless) {
-			return "", false, fmt.Errorf("%s is still a learner; its address cannot change until it is promoted", name)
+			return "", false, fmt.Errorf("member %s is still a learner (a non-voting member); its address cannot change until it is "+
+				"promoted", name)
 		}
 		return r.text(how.Member), right, nil
 	}

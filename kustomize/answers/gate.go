@@ -186,12 +186,12 @@ func nonZero(column string, members []member) string {
 	for _, m := range members {
 		n, ok := m.row.figure(column)
 		if !ok {
-			return fmt.Sprintf("%s is %s, expected a number", column, m.row.quoted(column))
+			return fmt.Sprintf("the database reports that %s is %s, expected a number", column, m.row.quoted(column))
 		}
 		sum = max(sum, sum+n) // never wraps around to zero
 	}
 	if sum != 0 {
-		return fmt.Sprintf("%s is %d", column, sum)
+		return fmt.Sprintf("%s is %d, expected 0", column, sum)
 	}
 	return ""
 }

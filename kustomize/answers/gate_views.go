@@ -37,11 +37,11 @@ func disagreements(t kustomize.Table, views []clusterView) []string {
 				text = "no such entry"
 			}
 			versions[text] = true
-			said = append(said, v.cluster+" reports "+text)
+			said = append(said, "cluster "+v.cluster+" reports "+text)
 		}
 		if len(versions) > 1 {
-			out = append(out, fmt.Sprintf("the clusters report different %s: for %s, %s", t.Name, cmp.Or(shorten(key),
-				"an unnamed entry"), strings.Join(said, ", ")))
+			out = append(out, fmt.Sprintf("the clusters report different %s for %s: %s", t.Name, cmp.Or(shorten(key),
+				"an unnamed entry"), strings.Join(said, "; ")))
 		}
 	}
 	return out

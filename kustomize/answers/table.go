@@ -83,7 +83,7 @@ func readRows(path, text string) ([]row, error) {
 	}
 	items, ok := list.([]any)
 	if !ok {
-		return nil, fmt.Errorf("has no list of rows%s", at(path))
+		return nil, fmt.Errorf("does not contain the expected JSON array%s", at(path))
 	}
 	rows := make([]row, len(items))
 	for i, item := range items {

@@ -62,8 +62,8 @@ func checkLinked(info *debug.BuildInfo) error {
 			module = module.Replace
 		}
 		if !strings.HasPrefix(module.Version, knownKustomize) {
-			return fmt.Errorf("this binary was built with %s %s, which quorate cannot run offline. Rebuild with version %sx in go.mod",
-				module.Path, module.Version, knownKustomize)
+			return fmt.Errorf("this binary was built with %s %s, and quorate cannot prevent that version from fetching remote "+
+				"resources. Rebuild with version %sx in go.mod", module.Path, module.Version, knownKustomize)
 		}
 	}
 	return nil

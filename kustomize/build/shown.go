@@ -70,7 +70,7 @@ func (w *builder) shown(err error) error {
 			look += " …"
 		}
 	}
-	return plain(fmt.Sprintf("%s (check %s; the full kustomize error is redacted because it may contain Secret data)",
+	return plain(fmt.Sprintf("%s. Check %s (the full kustomize error is redacted because it may contain Secret data)",
 		withoutQuotes(message), look))
 }
 

@@ -20,6 +20,10 @@ const (
 		"(docs/guides/adopting.md, \"If Helm installed it\")"
 )
 
+// RotatorNextSteps is printed instead of RotatorFollowUp, as separate sentences after the command that deletes the CronJobs.
+const RotatorNextSteps = "After deleting the CronJobs, you must renew the node and client certificates yourself. Do not run " +
+	"`helm upgrade` on the release again. See docs/guides/adopting.md"
+
 // ActiveRotators returns the sorted names of the CronJobs that reissue the certificates of a StatefulSet and restart its pods, as the
 // profile describes them. A suspended CronJob counts only while one of its Jobs is still running.
 func ActiveRotators(rotator profiles.CertificateRotator, statefulSet string, cronJobs []map[string]any) []string {

@@ -143,7 +143,8 @@ func (c *Change) check(p Pods, s Start, is corev1.Container) {
 		known[strings.Trim(reference.FindString(argument), "$()")] = "set"
 	}
 	if after, found := startOf(is, known); found && len(c.Problems) == 0 && len(after.Unspread()) > 0 {
-		c.problem("gets %s from an environment variable. Put the flag directly in the command", strings.Join(after.Unspread(), ", "))
+		c.problem("gets %s from an environment variable, where quorate cannot change it. Put the flag directly in the container's "+
+			"command", strings.Join(after.Unspread(), ", "))
 	}
 	for _, flag := range how.Needs {
 		if _, set := s.Setting(flag); !set {

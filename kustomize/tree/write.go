@@ -20,6 +20,7 @@ import (
 
 	"quorate.dev/quorate/atomicfile"
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/regions"
 )
 
 // tempSuffix marks a file that is not complete yet. If Write is killed, one may be left behind.
@@ -82,7 +83,8 @@ func (t *target) survey() error {
 		return err
 	}
 	if t.noted, err = decodeManifest(data); err != nil {
-		return fmt.Errorf("%s is corrupt: %w. Choose an empty output directory, or delete this directory", ManifestName, err)
+		return fmt.Errorf("%s is corrupt: %w. quorate uses this file to track the files that it generated. Delete the output directory, "+
+			"or choose an empty one", ManifestName, err)
 	}
 	return fs.WalkDir(t.root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -127,7 +129,8 @@ func (t *target) permitted(o Options) error {
 		all = multierror.Append(all, notOurs(name))
 	}
 	if len(t.foreign) == maxForeign {
-		all = multierror.Append(all, errors.New("further conflicts may exist; only the first are listed"))
+		all = multierror.Append(all, errors.New("the output directory may contain more files that quorate did not generate; this list "+
+			"is incomplete"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.present)) {
 		data := t.present[name]
@@ -140,6 +143,9 @@ func (t *target) permitted(o Options) error {
 			all = multierror.Append(all, fmt.Errorf("%s was edited manually. Make the change in the topology instead. To overwrite the "+
 				"file, re-run with --force", name))
 		}
+	}
+	if all != nil {
+		all.ErrorFormat = regions.FormatErrors
 	}
 	return all.ErrorOrNil()
 }

@@ -85,7 +85,7 @@ func ReadCA(certificate, key []byte) (*CA, error) {
 	}
 	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(chain[0].PublicKey) {
-		return nil, errors.New("the private key does not match the first certificate")
+		return nil, errors.New("the private key does not match the first certificate in the chain")
 	}
 	if !chain[0].IsCA || chain[0].KeyUsage != 0 && chain[0].KeyUsage&x509.KeyUsageCertSign == 0 {
 		return nil, errors.New("the certificate is not a CA certificate")
@@ -129,7 +129,8 @@ func parseKey(data []byte) (any, error) {
 	if key, err := x509.ParseECPrivateKey(der); err == nil {
 		return key, nil
 	}
-	return nil, errors.New("cannot parse the private key: it may be encrypted or of an unsupported type")
+	return nil, errors.New("cannot parse the private key: it may be encrypted or of an unsupported type. Use an unencrypted key in PKCS " +
+		"#8, PKCS #1 or EC format")
 }
 
 // Issue makes a certificate with a key of its own.

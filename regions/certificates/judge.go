@@ -77,7 +77,7 @@ func (h Held) check(want Wanted, now time.Time) (*x509.Certificate, string) {
 	}
 	trusted, err := Parse([]byte(h.Trusted))
 	if err != nil {
-		return nil, "cannot be verified: the CA certificate cannot be parsed: " + err.Error()
+		return nil, "cannot be verified, because the CA certificate cannot be parsed: " + err.Error()
 	}
 	leaf := chain[0]
 	if leaf.Subject.CommonName != want.User {
@@ -123,9 +123,9 @@ func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time
 	case ok && invalid.Reason == x509.Expired:
 		return outOfTime(invalid.Cert, chain[0], now)
 	case ok && invalid.Reason == x509.IncompatibleUsage && usage == x509.ExtKeyUsageServerAuth:
-		return "is not valid for server authentication (extended key usage)"
+		return "is not valid for server authentication (extended key usage serverAuth is not permitted)"
 	case ok && invalid.Reason == x509.IncompatibleUsage:
-		return "is not valid for client authentication (extended key usage)"
+		return "is not valid for client authentication (extended key usage clientAuth is not permitted)"
 	}
 	return "fails verification: " + err.Error()
 }

@@ -83,7 +83,7 @@ func voice(cluster string, of []Witness, known []*x509.Certificate) (trusted []*
 	case len(trusted) > 0:
 		return trusted, "the replicas in " + cluster + " trust CA " + named(trusted)
 	case len(answers) > 0:
-		return nil, "the replicas in " + cluster + " trust unknown CAs or disagree with each other"
+		return nil, "the replicas in " + cluster + " trust unknown CAs, or do not all trust the same CAs"
 	case len(recorded) > 0:
 		return recorded, "the state ConfigMap in " + cluster + " records CA " + named(recorded)
 	case silent != "":

@@ -135,15 +135,16 @@ func (b classes) class() (name string, why []string) {
 	if slices.ContainsFunc(b.found, func(f Found) bool { return !b.classesKnown(f) }) {
 		every = "Every cluster that could be checked"
 	}
-	text := fmt.Sprintf("%s has StorageClass %s; it is the default in %s.", every, name, cmp.Or(strings.Join(defaults, ", "), "no cluster"))
+	text := fmt.Sprintf("%s has StorageClass %s (clusters where it is the default: %s).", every, name, cmp.Or(strings.Join(defaults,
+		", "), "none"))
 	common, _ := b.commonClasses()
 	if others := slices.DeleteFunc(common, func(c string) bool { return c == name }); len(others) > 0 {
 		text += " Also available in every cluster: " + strings.Join(others, ", ") + "."
 	}
 	why = []string{text, b.passedOver(name), "The class is set explicitly because a cluster's default can change."}
 	if len(immediate) > 0 {
-		why = append(why, fmt.Sprintf("In %s, this StorageClass provisions volumes before pods are scheduled (volumeBindingMode: "+
-			"Immediate), so the volume determines the pod's availability zone.", strings.Join(immediate, ", ")))
+		why = append(why, fmt.Sprintf("In some clusters (%s), this StorageClass provisions volumes before pods are scheduled "+
+			"(volumeBindingMode: Immediate), so the volume determines the pod's availability zone.", strings.Join(immediate, ", ")))
 	}
 	return name, append(why, sentence(b.slowIn(name)))
 }
@@ -254,7 +255,7 @@ func (b classes) commonClasses() (common []string, all string) {
 			names = append(names, c.Name)
 		}
 		slices.Sort(names)
-		texts = append(texts, f.Cluster+": "+cmp.Or(strings.Join(names, ", "), "no cluster"))
+		texts = append(texts, f.Cluster+": "+cmp.Or(strings.Join(names, ", "), "none"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(holders)) {
 		if holders[name] == asked {

@@ -47,7 +47,7 @@ func (b *builder) chooseLocality() {
 func (b *builder) withoutLabel(unlabelledCluster *Found, unlabelled string) locality {
 	const unknowing = "the replicas do not know their availability zones. "
 	if b.choices.Profile == "generic" {
-		return locality{byNone, unknowing + "If the database needs them, pin your StatefulSets to zones in spec.base."}
+		return locality{byNone, unknowing + "If the database needs zone information, pin your StatefulSets to zones in spec.base."}
 	}
 	if unlabelledCluster != nil {
 		return locality{byNone, unknowing + fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, bySet)}

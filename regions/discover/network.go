@@ -27,8 +27,8 @@ type collision struct {
 
 func (c collision) String() string {
 	if !c.sure {
-		return fmt.Sprintf("clusters %s and %s appear to have overlapping pod CIDRs (%s), which would rule out a flat network. Check "+
-			"their actual pod IP ranges: clusters in the same network may use separate subnets", c.a, c.b, c.shared)
+		return fmt.Sprintf("clusters %s and %s appear to have overlapping pod CIDRs (%s), but pods need unique IPs to connect across "+
+			"clusters. The overlap is not confirmed, so compare the actual pod subnets of the two clusters", c.a, c.b, c.shared)
 	}
 	return fmt.Sprintf("clusters %s and %s have overlapping pod CIDRs (%s), so they cannot form a flat network. One of them needs a "+
 		"different pod CIDR, which usually means recreating the cluster", c.a, c.b, c.shared)

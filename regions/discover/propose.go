@@ -119,7 +119,8 @@ func (b *builder) addRemarks() {
 		f.remarks = append(f.remarks, fmt.Sprintf("Kubernetes %s, UID %s; %s.", cmp.Or(f.Version, "version unknown"), f.UID,
 			nodesText(*f)))
 		for _, what := range f.facts.NotLooked {
-			f.remarks = append(f.remarks, fmt.Sprintf("These credentials lack permission to list %s, so they were not checked.", what))
+			f.remarks = append(f.remarks, fmt.Sprintf("The kubeconfig user lacks permission to list %s, so quorate did not check them.",
+				what))
 		}
 		others := map[string]int{}
 		for _, n := range f.facts.Nodes {
@@ -128,8 +129,8 @@ func (b *builder) addRemarks() {
 			}
 		}
 		for _, name := range sortedKeys(others) {
-			f.remarks = append(f.remarks, fmt.Sprintf("The whole cluster is counted as region %s. Note that a different region label "+
-				"(%s) is set on %d of the nodes.", f.Region, name, others[name]))
+			f.remarks = append(f.remarks, fmt.Sprintf("A different region label (%s) is set on %d of the nodes. quorate treats the "+
+				"whole cluster as being in region %s.", name, others[name], f.Region))
 		}
 		for _, c := range b.collisions {
 			if c.a == f.Cluster || c.b == f.Cluster {

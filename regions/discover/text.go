@@ -118,7 +118,8 @@ func (b *builder) workload(w *page) {
 		w.linef("  dataQuota: %s", quota)
 	}
 	if regions.StartsWithList(c.Profile) {
-		w.comment(2, "Members can be added, removed and replaced, and replicas with empty volumes never bootstrap a second database.")
+		w.comment(2, "Dynamic membership lets quorate add, remove and replace members. It also prevents replicas with empty volumes "+
+			"from bootstrapping a second database.")
 		w.linef("  membership: %s", regions.MembershipDynamic)
 	}
 	w.comment(2, "Pods run as non-root user 1000 to meet the restricted Pod Security Standard. On OpenShift, which assigns user IDs per "+
@@ -159,13 +160,13 @@ func (b *builder) promises(w *page, p promise) {
 
 func (b *builder) security(w *page) {
 	if b.choices.Issuer == "" {
-		w.comment(2, "quorate issues the TLS certificates for the replicas and their clients. Choose the mode before the first apply: "+
-			"later changes are restricted.")
+		w.comment(2, "quorate issues the TLS certificates for the replicas and their clients. Choose tls.mode before the first apply, "+
+			"because it is hard or impossible to change later.")
 		w.linef("  tls:\n    mode: builtin")
 		return
 	}
-	w.comment(2, "cert-manager issues the TLS certificates for the replicas and their clients. Choose the mode before the first apply: "+
-		"later changes are restricted.")
+	w.comment(2, "cert-manager issues the TLS certificates for the replicas and their clients. Choose tls.mode before the first apply, "+
+		"because it is hard or impossible to change later.")
 	w.linef("  tls:\n    mode: cert-manager\n    issuer: {name: %s, kind: ClusterIssuer}", scalar(b.choices.Issuer))
 	w.comment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. You must run `quorate certs "+
 		"renew` every week. To generate a CronJob for that, run `quorate certs schedule`.")

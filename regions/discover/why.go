@@ -32,8 +32,8 @@ func (b *builder) promised(draft *regions.Topology) promise {
 			zoned[[2]string{f.Region, z}] = true
 		}
 	}
-	p.why = append(p.why, fmt.Sprintf("The database tolerates the loss of one %s in steady state%s. These are the strongest survival "+
-		"goals that %s in %s and %s can meet.", s.Failure, whileText(s.WhileUpdating), count(replicas, "replica", "replicas"),
+	p.why = append(p.why, fmt.Sprintf("The database tolerates the loss of one %s in steady state%s. No stronger survival goal is "+
+		"possible with %s in %s and %s.", s.Failure, whileText(s.WhileUpdating), count(replicas, "replica", "replicas"),
 		count(len(b.regions()), "region", "regions"), count(len(zoned), "zone", "zones")))
 	if s.Failure == regions.FailureNone {
 		p.why[0] = fmt.Sprintf("With %s in %s, the database cannot tolerate the loss of a node.", count(replicas, "replica",

@@ -44,8 +44,8 @@ func (w writer) Apply(ctx context.Context, object map[string]any, opts ApplyOpti
 		return Applied{}, err
 	}
 	if isStatefulSet(t.object) {
-		return Applied{}, fmt.Errorf("cluster %s: cannot apply %s: a StatefulSet must be applied with InstallStatefulSet or "+
-			"ApplyStatefulSet", w.name, t.ref)
+		return Applied{}, fmt.Errorf("cluster %s: internal error: cannot apply %s, because a StatefulSet must be applied with "+
+			"InstallStatefulSet or ApplyStatefulSet", w.name, t.ref)
 	}
 	var applied Applied
 	err = w.onLatest(ctx, t, func(live *unstructured.Unstructured) error {

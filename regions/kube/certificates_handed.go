@@ -116,7 +116,7 @@ func (s certificateStore) EraseIssued(ctx context.Context, scope Scope, name str
 	case err != nil:
 		return "", err
 	case secret.Annotations[certificateName] == "" && secret.Annotations[handedAnnotation] == "":
-		return "the Secret was not written by cert-manager or quorate", nil
+		return "the Secret was written by neither cert-manager nor quorate", nil
 	}
 	err = s.request(ctx, "delete Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
 		return s.clientset.CoreV1().Secrets(scope.Namespace).Delete(ctx, name,

@@ -156,9 +156,10 @@ type LeaseLost struct {
 
 func (e *LeaseLost) Error() string {
 	if e.Holder == "" {
-		return fmt.Sprintf("cluster %s: lost Lease %s: it was released or deleted", e.Cluster, e.Lease)
+		return fmt.Sprintf("cluster %s: lost Lease %s (the deployment lock): it was released or deleted", e.Cluster, e.Lease)
 	}
-	return fmt.Sprintf("cluster %s: lost Lease %s: it is now held by %s", e.Cluster, e.Lease, regions.InLine(e.Holder))
+	return fmt.Sprintf("cluster %s: lost Lease %s (the deployment lock): it is now held by %s", e.Cluster, e.Lease,
+		regions.InLine(e.Holder))
 }
 
 // Kept says that an object is of a kind that is never deleted this way, since data depends on it.
@@ -168,7 +169,8 @@ type Kept struct {
 }
 
 func (e *Kept) Error() string {
-	return fmt.Sprintf("cluster %s: %s was not deleted, because deleting objects of this kind can destroy data", e.Cluster, e.Object)
+	return fmt.Sprintf("cluster %s: %s was not deleted, because deleting objects of this kind can destroy data. If the object is not "+
+		"needed, delete it manually", e.Cluster, e.Object)
 }
 
 // NotOurs says that an object is not deleted since ManagerQuorate no longer manages any field

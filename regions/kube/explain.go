@@ -159,7 +159,7 @@ func gather(errs []error) error {
 	if len(distinct) == 1 {
 		return distinct[0]
 	}
-	return multierror.Append(nil, distinct...).ErrorOrNil()
+	return (&multierror.Error{Errors: distinct, ErrorFormat: regions.FormatErrors}).ErrorOrNil()
 }
 
 // cause returns the text of a refusal without the attempt and its URL, and the whole text of any other error.

@@ -47,7 +47,7 @@ func (s credentialStore) Grant(ctx context.Context, scope Scope, endpoint Endpoi
 	g, err := s.requestToken(ctx, scope.Namespace, name)
 	switch {
 	case apierrors.IsNotFound(err):
-		return Grant{}, fmt.Errorf("%w (apply the overlay of %s first, which creates the ServiceAccount)", err, s.name)
+		return Grant{}, fmt.Errorf("%w. To create the ServiceAccount, apply the overlay of %s first", err, s.name)
 	case err != nil:
 		return Grant{}, err
 	}
@@ -105,7 +105,7 @@ func (s credentialStore) requestToken(ctx context.Context, namespace, name strin
 // left alone.
 func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []Grant) error {
 	if scope.Authority == nil {
-		return fmt.Errorf("cluster %s: the topology has no in-cluster DNS server", s.name)
+		return fmt.Errorf("cluster %s: cannot store DNS server credentials, because the topology has no in-cluster DNS server", s.name)
 	}
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
 	var last error

@@ -30,7 +30,7 @@ type keptDisks struct{ *connection }
 func (k keptDisks) RetainVolume(ctx context.Context, scope Scope, disk regions.GivenUp) error {
 	return k.onDisk(ctx, scope, disk, func(d foundDisk) error {
 		if d.claim != nil && d.claim.Spec.VolumeName != disk.Volume {
-			return k.notYet(d, "the PVC is bound to a different PV than the recorded one")
+			return k.notYet(d, "the PVC is bound to a different PV than the one recorded in the state ConfigMap")
 		}
 		if !d.held() || d.retained() {
 			return nil
@@ -49,7 +49,8 @@ func (k keptDisks) RetainVolume(ctx context.Context, scope Scope, disk regions.G
 		}
 		if d.volume, err = k.volume(ctx, disk.Volume); err == nil && d.held() && !d.retained() {
 			return fmt.Errorf("cluster %s: the reclaim policy of PersistentVolume/%s was set to Retain, but something in the cluster "+
-				"reverted it; the PVC was not changed", k.name, disk.Volume)
+				"reverted it. The PVC was not changed. Check for a controller or admission webhook that sets the reclaim policy",
+				k.name, disk.Volume)
 		}
 		return err
 	})
@@ -63,11 +64,11 @@ func (k keptDisks) GiveUpClaim(ctx context.Context, scope Scope, disk regions.Gi
 		case d.claim == nil || d.claim.DeletionTimestamp != nil:
 			return nil
 		case d.claim.Spec.VolumeName != disk.Volume:
-			return k.notYet(d, "the PVC is bound to a different PV than the recorded one")
+			return k.notYet(d, "the PVC is bound to a different PV than the one recorded in the state ConfigMap")
 		case d.binding():
 			return k.notYet(d, "the PVC is still being bound to its PV")
 		case d.held() && !d.retained():
-			return k.notYet(d, "the PV is not retained and would be deleted with the PVC")
+			return k.notYet(d, "the PV's reclaim policy is not Retain, so deleting the PVC would also delete the PV")
 		}
 		return k.deleteClaim(ctx, d.claim)
 	})

@@ -98,6 +98,9 @@ func Open(kubeconfig string, contexts map[string]string, opts Options) (map[stri
 		cluster.masker = masker
 		clusters[name] = cluster
 	}
+	if problems != nil {
+		problems.ErrorFormat = regions.FormatErrors
+	}
 	return clusters, problems.ErrorOrNil()
 }
 

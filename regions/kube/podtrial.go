@@ -129,8 +129,8 @@ func (c comparison) demandsNothing(ctx context.Context, name string) error {
 }
 
 // errOwnLevel is why the one namespace that always exists says nothing about others.
-var errOwnLevel = notTried("the database's namespace does not exist yet, and the fallback namespace \"default\" has its own Pod " +
-	"Security level, which would distort the result")
+var errOwnLevel = notTried("the database's namespace does not exist yet, and namespace \"default\" cannot be used for the dry run " +
+	"instead, because it sets its own Pod Security level")
 
 type notTried string
 

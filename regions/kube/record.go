@@ -181,7 +181,7 @@ func encodeRecord(record regions.Record, stored map[string]string) (map[string]s
 // repairAdvice says how to repair a damaged key. Most describe only their own cluster, so another cluster's copy would be wrong.
 func repairAdvice(key string) string {
 	if key == keyDatabase {
-		return "restore the key from a backup, or from the same ConfigMap in another cluster"
+		return "restore this ConfigMap key from a backup, or from the same ConfigMap in another cluster"
 	}
-	return "correct the JSON, or restore the key from a backup of this cluster"
+	return "correct the JSON, or restore this ConfigMap key from a backup of this cluster"
 }

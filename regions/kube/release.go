@@ -13,8 +13,8 @@ import (
 // to 1. resourceVersion is a precondition, as for SetRollout; the new one is returned.
 func (s statefulSets) Release(ctx context.Context, namespace, name string, replicas int, resourceVersion string) (string, error) {
 	if replicas < 0 || resourceVersion == "" {
-		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: releasing the rolling-update partition requires the observed replica "+
-			"count and resourceVersion, got %d replicas and %q", s.name, namespace, name, replicas, resourceVersion)
+		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: releasing the rolling-update partition requires the "+
+			"observed replica count and resourceVersion, got %d replicas and %q", s.name, namespace, name, replicas, resourceVersion)
 	}
 	t, err := s.target(ctx, map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet",

@@ -158,8 +158,8 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 // no harm to an overlay that says RollingUpdate or nothing; one that says OnDelete conflicts, as it should.
 func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string, error) {
 	if want.Replicas < 0 || want.Partition < 0 {
-		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: replicas (%d) and partition (%d) must not be negative", s.name, namespace,
-			name, want.Replicas, want.Partition)
+		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: replicas (%d) and the rolling-update partition (%d) must not be negative",
+			s.name, namespace, name, want.Replicas, want.Partition)
 	}
 	metadata := map[string]any{"name": name, "namespace": namespace}
 	if resourceVersion != "" {

@@ -31,7 +31,7 @@ func (o observer) zoneCopy(ctx context.Context, scope Scope, f facts, l listing)
 		return "", "no node has label " + corev1.LabelTopologyZone
 	}
 	if scope.ReadOnly {
-		return "", "the check needs a dry run, which read-only mode does not allow"
+		return "", "the check needs a dry run of a pod creation, which read-only mode does not allow"
 	}
 	namespace := metav1.NamespaceDefault
 	if f.namespace {
