@@ -9,8 +9,11 @@ import (
 
 // Brief says in one line what a plan does.
 func (p *Plan) Brief() string {
-	text := fmt.Sprintf("Objects: %d to create, %d to update, %d to delete. Replicas: ", p.Summary.Create, p.Summary.Update,
-		p.Summary.Delete)
+	text := "Objects: " + objectCounts(p) + "."
+	if p.Discards {
+		return text
+	}
+	text += " Replicas: "
 	switch n := p.Summary.Added; n {
 	case 0:
 	case 1:
@@ -26,6 +29,40 @@ func (p *Plan) Brief() string {
 		text += fmt.Sprintf("%d to remove permanently, ", n)
 	}
 	return text + restarts(p) + "." + tokens(p)
+}
+
+// objectCounts counts the changes to objects. A StatefulSet that is recreated does not also count as updated.
+func objectCounts(p *Plan) string {
+	updated, adopted, recreated, expanded := p.Summary.Update, 0, 0, 0
+	for _, s := range p.Steps {
+		switch t := s.Traits(); {
+		case t.Resizes && !t.Orphans:
+			expanded++
+		case t.Orphans && !s.ChangesReplicas():
+			recreated++
+			if slices.ContainsFunc(p.Objects, func(c ObjectChange) bool {
+				return c.Action == ActionUpdate && c.Cluster == s.Cluster && c.Object.Is("StatefulSet") && c.Object.Name == s.Payload.Pool
+			}) {
+				updated--
+			}
+		}
+	}
+	for _, c := range p.Objects {
+		if c.Action == ActionTakeOver {
+			adopted++
+		}
+	}
+	text := fmt.Sprintf("%d to create, %d to update, %d to delete", p.Summary.Create, updated, p.Summary.Delete)
+	if adopted > 0 {
+		text += ", " + count(adopted, "object") + " to adopt"
+	}
+	if recreated > 0 {
+		text += ", " + count(recreated, "StatefulSet") + " to recreate"
+	}
+	if expanded > 0 {
+		text += ", " + count(expanded, "PVC") + " to expand"
+	}
+	return text
 }
 
 // tokens says how many credentials are issued to the name servers inside the clusters.

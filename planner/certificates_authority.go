@@ -189,7 +189,8 @@ func refuseUnsigned(pic *picture, d *draft) {
 
 // noteLost says what follows from the loss of the authority's key.
 func noteLost(pic *picture, d *draft) {
-	d.note("no cluster has the CA key: the replicas will trust both the current CA and a new CA. " + strings.Join(pic.CA.Trust.Told, "; "))
+	d.note("no cluster has the private key of the current CA, so quorate creates a new CA. The replicas will trust both CAs. " +
+		strings.Join(pic.CA.Trust.Told, "; "))
 	if without := pic.withoutKeys(); len(without) > 0 {
 		d.note(fmt.Sprintf("the private keys of the replicas in %s are also lost, so these replicas switch to certificates from the new "+
 			"CA immediately. Clients that do not trust the new CA cannot connect to these replicas. New connections between replicas "+
@@ -264,9 +265,10 @@ func (in Input) refusedWhileLost(restore, told string) *Refusal {
 		return &Refusal{
 			Code: "ca-keyless", Hint: fmt.Sprintf("restore Secret %s in %s from a backup. If you have no backup, %s",
 				regions.CertificatesName(in.Topology.Metadata.Name), strings.Join(without, ", "), afresh),
-			Message: fmt.Sprintf("the CA key and the private keys of the replicas in %s are lost. After a CA rotation the replicas "+
-				"would reject each other's certificates, because this database loads trusted CAs only at startup", strings.Join(without,
-				", ")),
+			Message: fmt.Sprintf("the CA key and the private keys of the replicas in %s are lost. A CA rotation cannot fix this: the "+
+				"replicas would reject each other's certificates, because this database loads trusted CAs only at startup",
+				strings.Join(without,
+					", ")),
 		}
 	}
 	return nil

@@ -129,7 +129,8 @@ func refuseUnhanded(pic *picture, d *draft) {
 		}
 		d.refuse(Refusal{
 			Code: "issuer-changed", Cluster: s.name,
-			Message: s.name + ": renewed certificates have not been distributed yet, and some replicas may not trust their CA",
+			Message: s.name + ": cannot remove tls.handOn yet. Renewed certificates are waiting to be distributed, and some replicas " +
+				"may not trust the CA that issued them",
 			Hint: "keep `tls.handOn: " + regions.HandOnEnabled + "` in the topology and run `quorate certs renew` to distribute the " +
 				"certificates. Then remove tls.handOn",
 		})

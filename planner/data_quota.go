@@ -88,7 +88,7 @@ func CrampedText(m answers.Space) string {
 	if m.Quota == 0 {
 		return "the quota of " + regions.InLine(m.Host) + " is unknown: neither the member nor its pod template reports it"
 	}
-	return fmt.Sprintf("%s holds %s of data, which leaves less than a tenth of the %s quota free", regions.InLine(m.Host),
+	return fmt.Sprintf("%s holds %s of data, so less than 10%% of its %s data quota is free", regions.InLine(m.Host),
 		regions.SizeText((m.Size+mebibyte-1)/mebibyte*mebibyte), regions.SizeText(m.Quota))
 }
 
@@ -169,8 +169,7 @@ func disarmLate(pic *picture, d *draft) {
 		d.putOff(disarmStep(pic, ""), "some members do not have the new data quota yet")
 		return
 	}
-	disarm(pic, d, "only if the alarm is active and every member is below its new quota; the health checks before this step ignore the "+
-		"alarm")
+	disarm(pic, d, "runs only if the alarm is active and every member is below its new data quota; earlier health checks ignore the alarm")
 }
 
 // disarm adds the step, and after it a check of the database that excuses nothing.

@@ -82,7 +82,7 @@ func (d *draft) mayRepair(due outdated) []stuckReplica {
 	return out
 }
 
-const waitsForDisk = "a replica whose PVC is terminating or lost is down, and quorate does not repair it automatically"
+const waitsForDisk = "a replica is down, and its PVC is terminating or lost. quorate does not repair such a replica automatically"
 
 // atRisk reports whether a replica of the pool would lose its disk with its pod.
 func (p *pool) atRisk() bool {

@@ -179,8 +179,8 @@ func refuseOutage(d *draft, what string, replicas []regions.ReplicaID, agreed bo
 		d.refuse(Refusal{Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + what, Hint: hint})
 	case !exposure.Available():
 		d.refuse(Refusal{
-			Code: "drill-outage", Message: fmt.Sprintf("the database would lose quorum without %s (quorum margin %d)%s", what,
-				exposure.Slack, d.weakestText()),
+			Code: "drill-outage", Message: fmt.Sprintf("this drill would cause an outage: the database would lose quorum without %s "+
+				"(quorum margin %d)%s", what, exposure.Slack, d.weakestText()),
 			Hint: hint,
 		})
 	}

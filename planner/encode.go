@@ -61,11 +61,11 @@ func checkSteps(steps []Step) error {
 		case !slices.Contains(Kinds(), s.Kind):
 			return fmt.Errorf("step %q has unknown kind %q", s.ID, s.Kind)
 		case s.Disruptive() && s.Exposure == nil:
-			return fmt.Errorf("step %q takes replicas down, so it must state the remaining fault tolerance, but its \"exposure\" "+
-				"field is missing", s.ID)
+			return fmt.Errorf("step %q is missing the \"exposure\" field (the fault tolerance during the step), which every step that "+
+				"stops replicas requires", s.ID)
 		case s.Exposure != nil && !s.Disruptive() && s.Traits().Replicas != Looks && !s.Traits().Counts:
-			return fmt.Errorf("step %q (kind %q) takes no replicas down, so it must not have an \"exposure\" field (the fault "+
-				"tolerance during a step)", s.ID, s.Kind)
+			return fmt.Errorf("step %q (kind %q) has an unexpected \"exposure\" field (the fault tolerance during a step that stops "+
+				"replicas)", s.ID, s.Kind)
 		}
 		for _, need := range s.Needs {
 			if !seen[need] {

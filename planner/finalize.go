@@ -132,8 +132,8 @@ func finalize(pic *picture, d *draft) {
 	case !pic.Now.IsZero() && !pic.Now.Before(until):
 		d.link(finalizeStep(pic, "finalize", "rollout.finalizeAfter has elapsed; a rollback is impossible afterwards"))
 	default:
-		d.note(fmt.Sprintf("you can roll back to version %s until the first apply after %s, or until you run `quorate finalize`",
-			record.From, until.UTC().Format(time.RFC3339)))
+		d.note(fmt.Sprintf("you can roll back to version %s until the upgrade is finalized. The first `quorate apply` after %s "+
+			"finalizes it; `quorate finalize` does so immediately", record.From, until.UTC().Format(time.RFC3339)))
 	}
 }
 

@@ -68,7 +68,7 @@ func grow(pic *picture, d *draft) {
 		case v.Asked():
 			why = "the PVC already requests this size"
 		case i == 0 && !pic.RestartToGrow:
-			why = "the first PVC tests whether the CSI driver supports online expansion"
+			why = "expanded first, to test whether the CSI driver supports online expansion"
 		case i > 0 && pic.RestartToGrow:
 			why = "deferred until the replica restarts if the CSI driver expands only detached volumes"
 		}

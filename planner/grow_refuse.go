@@ -93,8 +93,8 @@ func InfeasibleSizeAdvice() string {
 func rejectedResizeHint(v regions.Volume, answer string) string {
 	switch {
 	case strings.Contains(answer, "can not be less than previous value"): // without the feature gate RecoverVolumeExpansionFailure
-		return fmt.Sprintf("lowering a PVC's request needs Kubernetes 1.32 or later. To retry the expansion, set the size back to %s "+
-			"and fix the CSI driver's error. To stop expanding, set the size to %s. For any other size, %s",
+		return fmt.Sprintf("the storage request of a PVC can be lowered only on Kubernetes 1.32 or later. To retry the expansion, set "+
+			"the size back to %s and fix the CSI driver's error. To stop expanding, set the size to %s. For any other size, %s",
 			regions.InLine(v.Claim.Size), regions.InLine(v.Claim.Capacity), newDisksWay)
 	case strings.Contains(answer, "must support resize"): // the admission plugin PersistentVolumeClaimResize
 		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + regions.InLine(v.Claim.Class) +

@@ -50,7 +50,7 @@ func correctTemplate(pic *picture, d *draft, p *pool) {
 	d.lowered[p] = true
 	release := Step{
 		ID: s.name + "/release/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
-		Summary: "Release the partition in " + s.name + " for the new pod template",
+		Summary: "Release the rolling-update partition in " + s.name + " to roll out the new pod template",
 		Why:     "the database is not initialised yet, so restarting its pods cannot cause an outage", Disrupts: ready,
 		Payload: Payload{Pool: p.name, Partition: new(int)},
 	}

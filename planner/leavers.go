@@ -156,16 +156,16 @@ func refuseUnknownClusters(pic *picture, d *draft) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(tell)) {
-		d.note(fmt.Sprintf("cluster %q is missing from the topology, and is recorded only in the state ConfigMap in %s. If cluster %q "+
-			"has replicas of %s, add it back to the topology", name, enumerate(tell[name]), name, d.plan.Deployment))
+		d.note(fmt.Sprintf("cluster %q is not in the topology, but the state ConfigMap in %s still lists it. If cluster %q has replicas "+
+			"of %s, add it back to the topology", name, enumerate(tell[name]), name, d.plan.Deployment))
 	}
 }
 
 // noteDropped names the clusters in which a plan that destroys the deployment leaves it: only those are touched that the file names.
 func noteDropped(pic *picture, d *draft) {
 	for _, name := range slices.Sorted(maps.Keys(regions.Dropped(pic.wide, pic.answers))) {
-		d.note(fmt.Sprintf("cluster %q is part of deployment %s, but is missing from the topology. Nothing is deleted in that cluster "+
-			"unless you add it back to the topology", name, d.plan.Deployment))
+		d.note(fmt.Sprintf("cluster %q is part of deployment %s, but is missing from the topology. Nothing is deleted in that cluster. "+
+			"To destroy the deployment there too, add the cluster back to the topology first", name, d.plan.Deployment))
 	}
 }
 

@@ -25,8 +25,9 @@ func noteUnfinished(d *draft, s *site) {
 		if p.live == nil || p.templateChanged || len(p.outdated()) == 0 {
 			continue
 		}
-		d.note(fmt.Sprintf("%s: StatefulSet %s has a pod template that %s not run yet. Either an update was interrupted, or the "+
-			"template was changed outside quorate. The update steps show which fields differ", s.name, p.name, doNot(len(p.outdated()))))
+		d.note(fmt.Sprintf("%s: StatefulSet %s is not fully updated: %s not run its current pod template. Either an update was "+
+			"interrupted, or the template was changed outside quorate. The update steps show which fields differ", s.name, p.name,
+			doNot(len(p.outdated()))))
 	}
 }
 

@@ -40,7 +40,7 @@ func noteStrange(d *draft, s *site, refs []regions.ObjectRef) {
 			where = "is in namespace " + ref.Namespace
 		}
 		d.note(fmt.Sprintf("%s: %s is listed in the state ConfigMap but is not in the overlay. quorate does not delete the object, "+
-			"because it %s. If the object is unused, delete it manually. The next change removes its entry from the state ConfigMap",
-			s.name, ref, where))
+			"because it %s. If the object is unused, delete it manually. The next run that makes changes removes the entry from the "+
+			"state ConfigMap", s.name, ref, where))
 	}
 }

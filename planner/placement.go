@@ -74,7 +74,7 @@ func unplaceable(pic *picture) []string {
 		}
 	}
 	if own := pic.Profile.Hooks.Placement.Internal; !layout.HasPlacesFor(own) {
-		out = append(out, fmt.Sprintf("the database's system ranges have %d voters, too many of which would be in one region", own))
+		out = append(out, fmt.Sprintf("the database's system ranges have %d voters, and too many of them would be in one region", own))
 	}
 	return out
 }
@@ -134,7 +134,7 @@ func place(pic *picture, d *draft) bool {
 	}
 	why := "until the data is replicated, the database does not tolerate the loss of a region"
 	if unplaced(pic.Input) {
-		why += "; currently " + pic.Placing.String()
+		why += "; the database currently has " + pic.Placing.String()
 	}
 	d.link(Step{
 		ID: "placement", Kind: KindHook, Summary: "Wait for all ranges to be replicated across regions", Why: why,

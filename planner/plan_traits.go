@@ -33,10 +33,11 @@ func (p *Plan) Final() []string {
 		}
 	}
 	for i, why := range reasons {
+		subject := `step "` + first[i] + `" is`
 		if n := more[why]; n > 0 {
-			first[i] += " (and " + count(n, "more step") + ")"
+			subject = `step "` + first[i] + `" and ` + count(n, "more step") + " are"
 		}
-		reasons[i] = first[i] + ": " + why
+		reasons[i] = subject + " irreversible, because " + why
 	}
 	return reasons
 }

@@ -20,7 +20,8 @@ func refuseFailedPrechecks(pic *picture, d *draft) {
 		if result.Problem != "" {
 			d.refuse(Refusal{
 				Code: "precheck-failed", Cluster: s.name, Hint: "re-run the command",
-				Message: s.name + ": the plan's writes could not be checked with a dry run: " + regions.OneLine(result.Problem),
+				Message: s.name + ": the server-side dry run of this plan's changes could not be completed: " +
+					regions.OneLine(result.Problem),
 			})
 			continue
 		}
@@ -101,8 +102,8 @@ func notePrecheckGaps(d *draft, s *site, result regions.Precheck, writes []regio
 		}
 	}
 	if at := slices.IndexFunc(writes, func(w regions.PlannedWrite) bool { return result.Unchecked[w.WriteKey] != "" }); at >= 0 {
-		d.note(fmt.Sprintf("%s: %s %s cannot be checked in advance, and may still be denied: %s", s.name, writes[at].Action,
-			writes[at].Object, regions.OneLine(result.Unchecked[writes[at].WriteKey])))
+		d.note(fmt.Sprintf("%s: the request \"%s %s\" could not be tested with a dry run, so the API server may still deny it during "+
+			"the run: %s", s.name, writes[at].Action, writes[at].Object, regions.OneLine(result.Unchecked[writes[at].WriteKey])))
 	}
 }
 

@@ -145,8 +145,9 @@ func refuseForgotten(pic *picture, d *draft) {
 	names := enumerate(silent)
 	d.refuse(Refusal{
 		Code: "no-majority", Cluster: silent[0],
-		Message: fmt.Sprintf("cannot determine whether another run holds the deployment lock. The lock's Lease was lost together with "+
-			"the other objects in %s. The only up-to-date Lease may be in %s, which cannot be reached", enumerate(emptied), names),
+		Message: fmt.Sprintf("cannot determine whether another run holds the deployment lock. The lock is a Lease in each cluster, and "+
+			"the Lease in %s was lost along with the deployment's other objects. The only up-to-date Lease may be in %s, which cannot "+
+			"be reached", enumerate(emptied), names),
 		Hint: "wait until " + names + " can be reached. If you are sure that no other quorate run is active there, exclude that " +
 			"region from the lock quorum: " + withoutHint(pic, silent),
 	})

@@ -28,7 +28,7 @@ type Corruption struct {
 func (c Corruption) Summary() string {
 	switch {
 	case c.NeedsRestore:
-		return "alarm " + c.Alarm + " is active, and no quorum of running members is known to have intact data"
+		return "alarm " + c.Alarm + " is active, and quorate cannot confirm that a quorum of members is running with intact data"
 	case len(c.Replicas) == 0:
 		return "alarm " + c.Alarm + " is still active for a removed member"
 	}

@@ -32,11 +32,11 @@ func refuseScaleIn(pic *picture, d *draft, s *site) {
 		default:
 			d.refuse(Refusal{
 				Code: "scale-in", Cluster: s.name,
-				Message: fmt.Sprintf("%s: StatefulSet %s has PVCs for %s, but the topology specifies %d", s.name, p.name,
+				Message: fmt.Sprintf("%s: StatefulSet %s has PVCs for %s, but the topology specifies only %d", s.name, p.name,
 					replicaCount(p.members), p.want),
-				Hint: fmt.Sprintf("set the replica count back to %d in the topology, so that quorate recreates the missing replicas. If "+
-					"you are sure that their data was permanently moved elsewhere, delete their PVCs instead: %s", p.members,
-					strings.Join(p.claimsFrom(p.want), ", ")),
+				Hint: fmt.Sprintf("set the replica count back to %d in the topology, so that quorate recreates the missing replicas. "+
+					"If you are sure that the data of the extra replicas was permanently moved elsewhere, delete the extra PVCs "+
+					"instead: %s", p.members, strings.Join(p.claimsFrom(p.want), ", ")),
 			})
 		}
 	}
@@ -72,7 +72,8 @@ func adoptionHint(pic *picture, p *pool) string {
 		claims = ", and then delete their PVCs (" + strings.Join(names, ", ") + ")"
 	}
 	if pic.canMove() {
-		return fmt.Sprintf("set `%s` for %s and apply. To remove the extra replicas, lower the count again afterwards", edit, place)
+		return fmt.Sprintf("set `%s` for %s and run `quorate apply`. To remove the extra replicas, lower the count again after that "+
+			"run", edit, place)
 	}
 	return fmt.Sprintf("to keep the extra replicas, set `%s` for %s and run `quorate apply`. If you are sure that the extra replicas "+
 		"never joined the database, you can remove them instead: kubectl --context %s -n %s scale statefulset %s --replicas=%d%s", edit,

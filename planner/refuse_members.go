@@ -72,8 +72,8 @@ func refuseEmptiedMembers(pic *picture, d *draft, s *site) {
 	}
 	d.refuse(Refusal{
 		Code: "member-lost-its-data", Cluster: s.name,
-		Message: fmt.Sprintf("%s. Its members cannot restart without their data, because they would vote again under their old member "+
-			"IDs", what),
+		Message: fmt.Sprintf("%s. The affected members cannot restart with empty volumes, because they would vote under their old "+
+			"member IDs without their data", what),
 		Hint: "restore the volumes. If that is not possible, add " + dynamicLine + " under spec and run `quorate apply`. Then run " +
 			"`quorate replace` for each member" + hint,
 	})

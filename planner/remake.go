@@ -66,7 +66,7 @@ func refuseRemake(pic *picture, d *draft, p *pool) {
 		cannot("its retention policy would delete its PVCs", "set persistentVolumeClaimRetentionPolicy.whenDeleted to Retain")
 	}
 	if fields := p.foreignFields(*set); len(fields) > 0 {
-		cannot("its pod template has fields set by other field managers, and dropping them would restart the replicas: "+enumerate(fields),
+		cannot("that would restart the replicas, because it drops pod template fields set by other field managers: "+enumerate(fields),
 			"add these fields with their current values to spec.patches, or remove them from the StatefulSet first"+p.annotationsPatch())
 	}
 }

@@ -111,7 +111,8 @@ func refuseFailedRemovalCheck(pic *picture, d *draft) {
 	case !check.Blocked && !check.Failed, !remainingReplicasReady(pic, d.plan):
 		d.note("the database's dry run of the removal was inconclusive: " + check.Message)
 	case check.Blocked && addsFirst:
-		d.note("the database cannot remove these members yet; this run checks again once the other replicas are ready: " + check.Message)
+		d.note("the database cannot remove these members yet. This run checks again once the other replicas are ready. The database " +
+			"reported: " + check.Message)
 	case check.Blocked:
 		d.refuse(Refusal{
 			Code: codeRemovalRejected, Cluster: step.Cluster, Step: step.ID,

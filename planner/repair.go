@@ -184,7 +184,7 @@ func bringBackReason(pic *picture, r replica) (what, why string) {
 	case r.ordinal >= r.pool.members:
 		return "Start", "an earlier run created the StatefulSet but stopped before starting this replica"
 	case r.pool.site.emptied, r.ordinal >= r.pool.created && r.ordinal < r.pool.returns():
-		return "Recover", "the other clusters' state ConfigMaps show that " + r.pool.site.name + " had replicas"
+		return "Recover", "the replica is missing, but the other clusters' state ConfigMaps show that " + r.pool.site.name + " had replicas"
 	case r.ordinal >= r.pool.created && addsMembers(pic, r.pool):
 		return "Start", "added in the topology"
 	case r.ordinal >= r.pool.created:

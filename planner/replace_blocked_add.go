@@ -34,11 +34,11 @@ func refuseBlockedAdd(r replacement, d *draft) {
 		refusal.Message = fmt.Sprintf("%s %s cannot add a member while a voter is down (that requires %s or later). Down: %s",
 			title, version, fixedIn, names)
 	case 2*(voters-len(down)) <= voters+1:
-		refusal.Message = fmt.Sprintf("%s cannot add a member: only %d voters are connected, which would not be a quorum of the "+
-			"resulting %d voters. Down: %s", title, voters-len(down), voters+1, names)
+		refusal.Message = fmt.Sprintf("%s cannot add a member: only %d voters are connected. With the new member there would be %d "+
+			"voters, and too few would be connected for a quorum. Down: %s", title, voters-len(down), voters+1, names)
 	case !known:
-		d.note(fmt.Sprintf("%s before %s cannot add a member while a voter is down, and the image tag does not show the exact version. "+
-			"If adding %s times out, %s", title, enumerate(how.AddWithQuorumSince), r.id(), hint))
+		d.note(fmt.Sprintf("%s versions older than %s cannot add a member while a voter is down, and the image tag does not show the "+
+			"exact version. If adding %s times out, %s", title, enumerate(how.AddWithQuorumSince), r.id(), hint))
 		return
 	default:
 		return

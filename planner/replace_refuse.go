@@ -171,8 +171,8 @@ func (r replacement) refuseNoQuorum(d *draft) {
 	case r.DeclaredLost == id, !slices.ContainsFunc(r.claimsToDiscard(), MayBeIntact):
 		return
 	default:
-		refusal.Message = fmt.Sprintf("the database has no quorum, and the volume of %s may hold data needed to regain it; these replicas "+
-			"are down: %s", id, enumerate((calm{}).down(r.picture, d)))
+		refusal.Message = fmt.Sprintf("the database has no quorum, and the volume of %s may hold data needed to regain quorum, so the "+
+			"volume cannot be replaced. These replicas are down: %s", id, enumerate((calm{}).down(r.picture, d)))
 		refusal.Hint += fmt.Sprintf(". If you are sure that the volume is lost, run: quorate replace %s --declare-lost %s", id, id)
 	}
 	d.refuse(refusal)

@@ -42,9 +42,9 @@ func raiseVoters(pic *picture, d *draft) {
 		addVoters(pic, d)
 		countRaised(pic, d)
 	case !updates && !grows(pic):
-		d.note(fmt.Sprintf("%s has %d voters in the database, but survive.voters is %d. The next update or scale-up raises the "+
-			"replication factor", pic.Profile.Hooks.Replication.Default, regions.VotersOf(pic.Replication,
-			pic.Profile.Hooks.Replication.Default), want))
+		d.note(fmt.Sprintf("the database keeps %d voting replicas of %s, but survive.voters is %d. The next update or scale-up raises "+
+			"the replication factor", regions.VotersOf(pic.Replication,
+			pic.Profile.Hooks.Replication.Default), pic.Profile.Hooks.Replication.Default, want))
 	}
 }
 

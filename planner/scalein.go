@@ -172,7 +172,7 @@ func shrinkStep(pic *picture, r replica) Step {
 	step := Step{
 		ID: id.Cluster + "/shrink/" + id.Pod(), Kind: KindShrink, Cluster: id.Cluster, Region: r.pool.site.region,
 		Summary: "Delete pod " + id.String() + " and retain its PVC",
-		Why:     fmt.Sprintf("replicas %d → %d, after another region confirms the decommission", replicas+1, replicas),
+		Why:     fmt.Sprintf("replicas %d → %d, once another region confirms that the member is decommissioned", replicas+1, replicas),
 		Payload: Payload{Pool: id.Pool, Replicas: &replicas, Targets: []regions.ReplicaID{id}},
 	}
 	if pic.LeaveClaims && retentionRefusal(pic, r.pool.site) != nil {

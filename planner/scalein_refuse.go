@@ -122,7 +122,8 @@ func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 	reason := BreaksPromise(exposure, d.plan.Promise.WhileUpdating)
 	if promise := d.plan.Promise.Failure; last && promise != "" && promise != regions.FailureNone && !exposure.Survives[promise] {
 		reason = fmt.Sprintf("survive.failure requires tolerating the loss of one %s, and this removal would break that requirement. "+
-			"Afterwards, the database %s. The quorum margin counts individual voters, not zones or regions", promise, exposure)
+			"After the removal, the database %s. The quorum margin is the number of additional voting replicas that can fail", promise,
+			exposure)
 	}
 	if reason == "" {
 		return

@@ -41,7 +41,7 @@ func refuseSilence(pic *picture, d *draft) {
 		}
 		d.refuse(Refusal{
 			Code: "no-majority", Cluster: silent[0], Hint: hint,
-			Message: fmt.Sprintf("the deployment lock needs %d of these clusters (one per region): %s; unreachable: %s",
+			Message: fmt.Sprintf("the deployment lock needs %d of these clusters (one per region) to be reachable: %s. Unreachable: %s",
 				lacking.Needed(), strings.Join(lacking.Voters, ", "), names),
 		})
 	}

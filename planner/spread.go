@@ -66,8 +66,8 @@ func promiseOnTheWay(pic *picture, d *draft) {
 		at--
 	}
 	if at >= 0 && failures[at] != p.WhileUpdating {
-		d.note(fmt.Sprintf("`survive.whileUpdating: %s` cannot be met until the new replicas are added. Until then, restarts only have "+
-			"to meet `survive.whileUpdating: %s`", p.WhileUpdating, failures[at]))
+		d.note(fmt.Sprintf("`survive.whileUpdating: %s` cannot be met until the new replicas are added. Until then, this run restarts "+
+			"replicas under the weaker goal `survive.whileUpdating: %s`", p.WhileUpdating, failures[at]))
 		p.WhileUpdating = failures[at]
 	}
 }
@@ -193,7 +193,7 @@ func costsOf(pic *picture, p *Plan) []string {
 
 // copiesText says how much data goes to the new replicas, which is between regions.
 func copiesText(pic *picture, added int) string {
-	text := fmt.Sprintf("all data is copied between regions, once for each new replica (%d)", added)
+	text := fmt.Sprintf("each new replica (%d in total) receives a full copy of the data across regions", added)
 	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
 		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())
 		text = fmt.Sprintf("about %.1f times the database's data size is copied between regions to fill %s",

@@ -142,8 +142,8 @@ func refuseUncertified(pic *picture, d *draft, p *pool, probes []string) {
 	if len(probes) == 0 {
 		return
 	}
-	what := fmt.Sprintf("in StatefulSet %s, port %d is probed without a client certificate by %s", p.name, pic.Profile.SeedPort,
-		regions.OneLine(strings.Join(probes, ", ")))
+	what := fmt.Sprintf("StatefulSet %s has probes that connect to port %d without a client certificate: %s", p.name,
+		pic.Profile.SeedPort, regions.OneLine(strings.Join(probes, ", ")))
 	hint := pic.Profile.Running.TLS.Probes + "; an exec probe can use the certificates in " + pic.Topology.CertificatesDirectory()
 	if regions.RequiresCertificates(pic.Topology) {
 		d.refuse(Refusal{Code: "probe-uncertified", Cluster: p.site.name, Message: p.site.name + ": " + what, Hint: hint})

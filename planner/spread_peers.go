@@ -134,7 +134,7 @@ func refuseMemberCertificates(pic *picture, d *draft) {
 		}
 		needs := rules.needs(s.name, Expected(s.state))
 		if slices.ContainsFunc(s.pools, func(p *pool) bool { return p.want > p.replicas() }) {
-			d.note("in " + s.name + ", " + needs + "; a new member is not promoted to voter until it presents such certificates")
+			d.note("in " + s.name + ", " + needs + ". Without these certificates, a new member is not promoted to voter")
 		}
 		for _, id := range asked {
 			if id.Cluster == s.name {

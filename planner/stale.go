@@ -236,7 +236,7 @@ func movedField(was *ObjectChange, now FieldChange) string {
 	path := regions.InLine(now.Path)
 	before, after := valueTexts(now.Before, now.After)
 	if was != nil && was.Action == ActionCreate {
-		return fmt.Sprintf("was created outside this plan: %s is %s and would become %s", path, before, after)
+		return fmt.Sprintf("was created after the plan was saved. Field %s is %s and would become %s", path, before, after)
 	}
 	if was != nil {
 		for _, f := range was.Fields {

@@ -17,8 +17,8 @@ func restart(pic *picture, d *draft) int {
 	}
 	doubt, started := pic.mayServe(), 0
 	if doubt != "" {
-		d.note("fewer than a quorum of replicas are ready, but quorate cannot rule out that the database is still serving: " + doubt +
-			". The missing replicas are therefore started one at a time. No other replica is changed until all are ready")
+		d.note("the missing replicas are started one at a time, and no other replica is changed until all are ready. Fewer than a " +
+			"quorum of replicas are ready, but the database may still be serving: " + doubt)
 	}
 	before, together := d.before(), []string{}
 	for _, p := range pools {

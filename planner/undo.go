@@ -48,10 +48,11 @@ func undoings() []string {
 func undo(pic *picture, p *Plan) Undo {
 	final := p.Final()
 	if pic.Rotation == RotateFinish {
-		final = append(final, "client certificates from the old CA are rejected afterwards")
+		final = append(final, "once the CA rotation is finished, client certificates from the old CA are rejected")
 	}
 	if at := slices.IndexFunc(p.Steps, Step.grows); at >= 0 && !pic.canMove() {
-		final = append(final, p.Steps[at].Summary+": quorate cannot decommission members of this database")
+		final = append(final, "step \""+p.Steps[at].Summary+"\" is irreversible, because quorate cannot decommission members of this "+
+			"database")
 	}
 	if len(final) > 0 {
 		return Undo{Final: final}

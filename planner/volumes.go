@@ -116,8 +116,9 @@ func noteVolumes(pic *picture, d *draft) {
 		}
 	}
 	for _, size := range slices.Sorted(maps.Keys(larger)) {
-		d.note(fmt.Sprintf("existing volumes in %s are larger (up to %s) than new volumes would be. To keep the current size, %s. To "+
-			"migrate to smaller volumes: quorate replace --all", strings.Join(larger[size], ", "), size, sizeLine(pic, size, larger[size])))
+		d.note(fmt.Sprintf("existing volumes in %s are larger (up to %s) than the topology specifies, so new volumes would be smaller. "+
+			"To keep the current size, %s. To migrate to smaller volumes: quorate replace --all", strings.Join(larger[size], ", "),
+			size, sizeLine(pic, size, larger[size])))
 	}
 }
 

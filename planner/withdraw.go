@@ -83,8 +83,8 @@ func refuseLastVotes(pic *picture, d *draft, lost leaver) {
 	if lacking := regions.StandingNow(pic.wide, pic.answers).Lacking(answers); lacking != nil || !pic.initialised {
 		d.refuse(Refusal{
 			Code: "no-majority", Cluster: lost.Name,
-			Message: fmt.Sprintf("cluster %s is unreachable, and without it too few clusters remain to acquire the deployment lock",
-				lost.Name),
+			Message: fmt.Sprintf("cluster %s is unreachable, and cannot be removed, because too few clusters would remain to acquire "+
+				"the deployment lock", lost.Name),
 			Hint: putBack(lost.Name) + ". Until the cluster is reachable, run `quorate apply --exclude-region " + lost.Region + "`",
 		})
 	}

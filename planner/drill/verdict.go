@@ -162,8 +162,8 @@ func (j *judge) recovery(r Recovery) {
 	case r.Least > j.aimed.Recover:
 		j.fail("recovery took at least %s, which exceeds the recovery time objective of %s", round(r.Least), j.aimed.Recover)
 	case r.Returned && j.aimed.Lasts > 0:
-		j.doubt("the recovery time objective of %s could not be verified: the failure lasted only %s, and the service recovered only "+
-			"after the failure was reverted. Re-run the drill with a longer --duration", j.aimed.Recover, j.aimed.Lasts)
+		j.doubt("the recovery time objective of %s could not be verified. The drill reverted the failure after %s, before the service "+
+			"had recovered. Re-run the drill with a longer --duration", j.aimed.Recover, j.aimed.Lasts)
 	case r.Most > j.aimed.Recover:
 		j.doubt("recovery took between %s and %s, so it may have exceeded the recovery time objective of %s", round(r.Least),
 			round(r.Most), j.aimed.Recover)
@@ -188,7 +188,8 @@ func (j *judge) account(a Account, at Times) {
 		break
 	}
 	if a.Unseen > j.aimed.Recover {
-		j.doubt("the probe of %s has a gap of %s without measurements, which could hide an outage", a.title(), round(a.Unseen))
+		j.doubt("the probe of %s took no measurements for %s, so an outage in that period would have gone unnoticed", a.title(),
+			round(a.Unseen))
 	}
 }
 

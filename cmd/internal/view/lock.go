@@ -52,7 +52,7 @@ func (l Lock) Text(w io.Writer, now time.Time) {
 		case c.Expires.After(now):
 			state = "renewed " + c.Renewed.Format(time.RFC3339)
 		default:
-			state = "expired " + c.Expires.Format(time.RFC3339) + "; the next command that needs the lock takes it over"
+			state = "expired " + c.Expires.Format(time.RFC3339) + "; the next quorate command that needs the lock acquires it automatically"
 		}
 		rows = append(rows, []string{c.Cluster, c.Run, cmp.Or(c.Holder, "unknown"), state})
 	}

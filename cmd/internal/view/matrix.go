@@ -68,8 +68,8 @@ func matrixLast(s Style, d matrix.Document) string {
 	case !d.Asked():
 		return "No DNS names were queried."
 	case len(d.Unread) > 0:
-		return "All queried names resolve correctly. Not queried: the names of " +
-			strings.Join(slices.Sorted(maps.Keys(d.Unread)), ", ") + "."
+		return "All queried names resolve correctly. The DNS names of the replicas in " +
+			strings.Join(slices.Sorted(maps.Keys(d.Unread)), ", ") + " were not queried."
 	}
 	return "All names resolve correctly from every location."
 }

@@ -97,7 +97,7 @@ func undoLines(u planner.Undo) []string {
 	case len(u.Final) > 0:
 		lines := make([]string, len(u.Final))
 		for i, why := range u.Final {
-			lines[i] = "not possible. Irreversible: " + why
+			lines[i] = "not possible; " + why
 		}
 		return lines
 	case u.Command == "":

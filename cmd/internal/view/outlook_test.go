@@ -22,7 +22,9 @@ func TestOutlook(t *testing.T) {
 			{Length: planner.Length{Seconds: 545, Start: 40, Seen: true}, Undo: planner.Undo{Command: "quorate rollback"}},
 			{
 				Length: planner.Length{Seconds: 3, Start: 30, Open: []string{"copying data"}},
-				Undo:   planner.Undo{Final: []string{"Add use1/bank-3 (and 2 more steps): this profile cannot remove members"}},
+				Undo: planner.Undo{Final: []string{
+					`step "Add use1/bank-3" is irreversible, because quorate cannot decommission members of this database`,
+				}},
 			},
 			{
 				Length: planner.Length{Seconds: 200000, Start: 30},

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,26 +10,7 @@ import (
 
 // planCounts is the summary of a plan that can run: what happens to objects, and what happens to replicas.
 func planCounts(p *planner.Plan) string {
-	t := tallyOf(p, nil)
-	recreated, adopted := 0, 0
-	for _, c := range p.Objects {
-		if isRecreated(p, c) {
-			recreated++
-		}
-		if c.Action == planner.ActionTakeOver {
-			adopted++
-		}
-	}
-	text := "Plan: " + clauses(
-		fmt.Sprintf("%d to create, %d to update, %d to delete", p.Summary.Create, p.Summary.Update-recreated, p.Summary.Delete),
-		counted(adopted, "object", "to adopt"), counted(t.recreated, "StatefulSet", "to recreate"),
-		counted(t.expanded, "PVC", "to expand"),
-	) + "."
-	if p.Discards {
-		return text
-	}
-	_, replicas, _ := strings.Cut(p.Brief(), ". ") // its first sentence counts objects, but not PVCs or recreated StatefulSets
-	return text + " " + replicas
+	return "Plan: " + strings.TrimPrefix(p.Brief(), "Objects: ")
 }
 
 // tally counts what the steps of a plan do.

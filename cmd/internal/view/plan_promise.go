@@ -68,9 +68,11 @@ func guaranteeText(g planner.Guarantee) string {
 	case !isFailure(g.Failure):
 		return rules + "no fault tolerance"
 	case !isFailure(g.WhileUpdating):
-		return rules + "only that a " + string(g.Failure) + " failure is tolerated, and no fault tolerance during a rollout"
+		return rules + "only that a " + string(g.Failure) + " failure is tolerated in steady state. During a rollout, they guarantee no " +
+			"fault tolerance"
 	}
-	return rules + "only that a " + string(g.Failure) + " failure is tolerated (a " + string(g.WhileUpdating) + " failure during a rollout)"
+	return rules + "only that a " + string(g.Failure) + " failure is tolerated in steady state, and a " + string(g.WhileUpdating) +
+		" failure during a rollout"
 }
 
 // weakestRule says which data has the weakest guarantee, if the database does not treat all data alike.

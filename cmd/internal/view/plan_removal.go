@@ -29,8 +29,8 @@ func RemovalFacts(removal *planner.Removal) [][2]string {
 		{"Fault tolerance after", faultTolerance(removal.After)},
 	}
 	for _, added := range removal.AddedBy {
-		facts = append(facts, [2]string{"Added by", fmt.Sprintf("run %s in %s (%s by %s, %s). Check that your topology file is not "+
-			"older than that run", regions.InLine(added.Run), regions.InLine(added.Cluster), regions.InLine(added.Command),
+		facts = append(facts, [2]string{"Added by", fmt.Sprintf("run %s in %s (%s by %s, %s). If your topology file predates that run, "+
+			"this removal may be unintended", regions.InLine(added.Run), regions.InLine(added.Cluster), regions.InLine(added.Command),
 			regions.InLine(added.Who), tableTime(added.Started)+" UTC")})
 	}
 	return facts

@@ -44,8 +44,8 @@ func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal
 		if p := plan.Promise; p.Guaranteed != nil {
 			steady, updating := survivalClaims(p.Failure, p.WhileUpdating, p.Guaranteed)
 			t.Style.note(t.Out, fmt.Sprintf("the result may be too optimistic: the simulation spreads the replicas evenly, and the "+
-				"manifests do not enforce an even spread. In steady state %s %s; during a rollout it %s", plan.Deployment, steady,
-				updating))
+				"manifests do not enforce an even spread. In steady state, database %s %s. During a rollout, it %s", plan.Deployment,
+				steady, updating))
 		}
 	}
 	return r

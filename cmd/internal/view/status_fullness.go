@@ -179,7 +179,7 @@ func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
 		fullness.NeedsDefragment: "Defragmentation will free enough space.",
 		fullness.MayNeedRoom:     "Defragmentation may free enough space. Try it first if you have already compacted the key history.",
 	}[way.Needs], 2)
-	raise := "Either increase " + way.Field + " (keep it below " + limit + "). The update restarts one member at a time"
+	raise := "Either increase " + way.Field + " (keep it below " + limit + ") and apply the change, which restarts one member at a time"
 	if way.Disarm != "" {
 		raise += ", then disarms the alarm"
 	}

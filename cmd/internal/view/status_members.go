@@ -86,8 +86,8 @@ func (s roster) listTrouble(c ClusterStatus) string {
 		return "the member list in " + c.Name + " still allows bootstrapping, so replicas with empty volumes would bootstrap a second " +
 			"database"
 	case c.MemberList == listOpen && !joins:
-		return "the member list in " + c.Name + " still allows new members to join. A replica that loses its data could restart as its " +
-			"old member with an empty volume"
+		return "the member list in " + c.Name + " still allows new members to join, so a replica that loses its data could rejoin under " +
+			"its old member ID with an empty volume"
 	}
 	return ""
 }
@@ -232,7 +232,7 @@ func (s roster) listLine(c ClusterStatus) string {
 	case s.work == condition.Installing, strings.Contains(s.Sentence, what):
 		return ""
 	case c.MemberList == listFounding && slices.ContainsFunc(s.Replace, func(r Replacement) bool { return r.Reason == neverStarted }):
-		return what + ". Bootstrapping is disabled once every member has started or been replaced"
+		return what + ". quorate can disable bootstrapping only after every member has started or been replaced"
 	}
 	return what + "; run `quorate apply` to fix it"
 }

@@ -55,7 +55,7 @@ func (s *Status) other(f condition.Facts) string {
 		case c.Leaves:
 			return leavesText(c)
 		case c.Evacuation != nil && c.Evacuation.Doubt != "":
-			return "the evacuation state of region " + c.Region + " is unclear; run `quorate plan` to see how to resolve it"
+			return "the clusters disagree on whether region " + c.Region + " is evacuated; run `quorate plan` to see how to resolve it"
 		case c.Lease != nil && c.Lease.Expired:
 			return "the lock in " + c.Name + " has expired, so its holder has probably crashed. The next run takes over the lock " +
 				"automatically. To release the lock now, run `quorate unlock " + regions.InLine(c.Lease.run) + "`"
