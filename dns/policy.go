@@ -170,11 +170,11 @@ type DeleteCapError struct {
 func (e *DeleteCapError) Error() string {
 	after := ""
 	if e.Earlier > 0 {
-		after = fmt.Sprintf(", in addition to %d deleted recently", e.Earlier)
+		after = fmt.Sprintf(" (%d more were deleted recently)", e.Earlier)
 	}
-	return fmt.Sprintf("refusing to delete %d of %d DNS names of cluster %s%s: the limit is %d%%. Check that you are using the correct "+
-		"topology and cluster. If the deletion is intended, re-run with --allow-deletes", e.Deleted, e.Total, e.Cluster, after,
-		DeleteCapPercent)
+	return fmt.Sprintf("refusing to delete %d of %d DNS names of cluster %s%s: the limit is %d%% of a cluster's names. Check that you "+
+		"are using the correct topology and cluster. If the deletion is intended, re-run with --allow-deletes", e.Deleted, e.Total,
+		e.Cluster, after, DeleteCapPercent)
 }
 
 // CheckDeletes refuses changes that delete more than DeleteCapPercent of the names of any

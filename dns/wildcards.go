@@ -76,14 +76,14 @@ func (r *reconciler) findHidden(zone surroundings) {
 func (r *reconciler) hidden(zone surroundings, name string, before, after existence) string {
 	reverse := r.w.Forward != "" // what a wildcard says there of an address without a replica is right
 	if wildcard, _ := zone.wildcard(name, after); wildcard != "" && !reverse {
-		return "the wildcard record " + wildcard + " also matches this name, so clients would get a wrong answer whenever quorate has " +
-			"no address to publish. Delete the wildcard record, or use another DNS zone"
+		return "the wildcard record " + wildcard + " also matches this name. Whenever the name has no record of its own, clients would " +
+			"get the wildcard's answer. Delete the wildcard record, or use another DNS zone"
 	}
 	wildcard, missing := zone.wildcard(name, before)
 	ours := missing == name || !reverse && Within(missing, r.w.Zone)
 	if wildcard == "" || ours || r.blind {
 		return ""
 	}
-	return "creating this name would stop the wildcard record " + wildcard + " from matching names under " + missing +
-		" (RFC 4592 §3.3.1). First add the wildcard *." + missing + " with the same records"
+	return "creating this name would break the wildcard record " + wildcard + ": names under " + missing + " would no longer match it " +
+		"(RFC 4592 §3.3.1). To keep those names resolving, first copy the wildcard's records to *." + missing
 }

@@ -278,7 +278,7 @@ func (m *Matrix) Awaits(patience time.Duration) string {
 	for i, v := range m.asked {
 		labels[i] = v.Label
 	}
-	text := fmt.Sprintf("waiting for DNS lookups of %d names and services from %s", len(m.Names), strings.Join(labels, ", "))
+	text := fmt.Sprintf("waiting for lookups of %d DNS names via %s", len(m.Names), strings.Join(labels, ", "))
 	if patience > 0 {
 		text += fmt.Sprintf("; incorrect results are retried for up to %s", patience)
 	}

@@ -31,14 +31,14 @@ func SpeaksForOver(ctx context.Context, stream net.Conn, zone string) error {
 	case reply.Rcode != mdns.RcodeSuccess:
 		return fmt.Errorf("the SOA query for %s returned %s", zone, rcode(reply))
 	case !reply.Authoritative:
-		return fmt.Errorf("the response to the SOA query for %s is not authoritative", zone)
+		return fmt.Errorf("the server is not authoritative for DNS zone %s (its SOA response lacks the AA flag)", zone)
 	}
 	for _, rr := range reply.Answer {
 		if soa, ok := rr.(*mdns.SOA); ok && strings.EqualFold(soa.Hdr.Name, q.Name) {
 			return nil
 		}
 	}
-	return fmt.Errorf("the response to the SOA query for %s contains no SOA record", zone)
+	return fmt.Errorf("the server returned no SOA record for DNS zone %s", zone)
 }
 
 // limited gives a context without a deadline the default one.

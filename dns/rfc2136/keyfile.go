@@ -51,7 +51,7 @@ func ParseKeyValue(value, name, algorithm string) (Key, error) {
 		if given := parts[len(parts)-2]; name == "" || sameName(name, given) {
 			name = given
 		} else {
-			return Key{}, fmt.Errorf("the name of the given TSIG key does not match the expected name, %s", name)
+			return Key{}, fmt.Errorf("the TSIG key has the wrong name: expected %q", name)
 		}
 	}
 	return NewKey(name, algorithm, secret)

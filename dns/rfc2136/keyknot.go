@@ -20,7 +20,7 @@ func (r *keyReader) parseKnot(file, text string) error {
 		return fmt.Errorf("%s:%s: the file is neither valid Knot DNS YAML nor in another supported key file format", file, line)
 	}
 	if len(doc.Content) != 1 || doc.Content[0].Kind != yaml.MappingNode {
-		return fmt.Errorf("%s:1: expected Knot DNS configuration sections, such as the key section", file)
+		return fmt.Errorf("%s:1: not a valid Knot DNS key file: expected a top-level \"key:\" section", file)
 	}
 	sections := doc.Content[0].Content
 	for i := 0; i+1 < len(sections); i += 2 {

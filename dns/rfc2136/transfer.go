@@ -50,7 +50,7 @@ func (p *Publisher) transferError(zone string, err error) error {
 		rcode.Server, rcode.Key = p.cfg.Server, keyText(p.cfg.Transfer)
 		return err
 	}
-	return fmt.Errorf("transferring DNS zone %s: %w", zone, p.placed(err))
+	return fmt.Errorf("cannot transfer DNS zone %s: %w", zone, p.placed(err))
 }
 
 // pacedConn ends where nothing moves for a while.
@@ -121,7 +121,7 @@ func (r *transferReader) message(wire []byte) error {
 		}
 	}
 	if r.done && !signed {
-		return fmt.Errorf("the last message of the transfer: %w (RFC 8945 §5.3.1)", errUnsigned)
+		return fmt.Errorf("in the last message of the transfer, %w (RFC 8945 §5.3.1)", errUnsigned)
 	}
 	return nil
 }

@@ -38,8 +38,8 @@ func (s *Server) isOurs(known knownState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if name, zone := s.topology.Metadata.Name, dns.Canonical(s.topology.Spec.DNS.Zone); known.Deployment != name || known.Zone != zone {
-		return foreignState{fmt.Errorf("the saved state belongs to deployment %s and DNS zone %s, expected %s and %s", known.Deployment,
-			known.Zone, name, zone)}
+		return foreignState{fmt.Errorf("the saved state belongs to deployment %q (DNS zone %s), but this server is for deployment %q "+
+			"(DNS zone %s)", known.Deployment, known.Zone, name, zone)}
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func (s *Server) learn(known knownState) error {
 func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	i := slices.IndexFunc(s.watchers, func(w *watcher) bool { return w.source.Cluster == c.Name })
 	if _, declared := s.topology.ClusterByName(c.Name); i < 0 || !declared {
-		return errors.New("the cluster is not in the topology, or is not watched")
+		return errors.New("the cluster is not in the topology, or this DNS server does not watch it")
 	}
 	w := s.watchers[i]
 	if !w.learns(c.Known) {
@@ -75,8 +75,9 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 	if region := s.topology.RegionOf(c.Name); region != c.Region || w.source.Namespace != c.Namespace ||
 		!maps.Equal(w.source.Services, c.Services) {
 		return fmt.Errorf("the cluster's configuration has changed since the DNS records were saved. Saved: namespace %s, region %s, "+
-			"Services %v. Current: namespace %s, region %s, Services %v", c.Namespace, c.Region, c.Services, w.source.Namespace, region,
-			w.source.Services)
+			"Services %s. Current: namespace %s, region %s, Services %s", c.Namespace, c.Region, formatServices(c.Services),
+			w.source.Namespace, region,
+			formatServices(w.source.Services))
 	}
 	if err := s.checkAge(kept, c.Known); err != nil {
 		return err
@@ -94,7 +95,8 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 func (c knownCluster) endpoints() (pods []dns.Endpoint, err error) {
 	for _, p := range c.Pods {
 		if _, ok := c.Services[p.Pool]; !ok || p.Ordinal < 0 || slices.ContainsFunc(p.IPs, isNoAddress) {
-			return nil, fmt.Errorf("%s-%d with address %s is not a valid pod of this cluster", p.Pool, p.Ordinal, strings.Join(p.IPs, ", "))
+			return nil, fmt.Errorf("pod %s-%d (address %s) has an unknown StatefulSet, an invalid ordinal or an invalid IP address",
+				p.Pool, p.Ordinal, strings.Join(p.IPs, ", "))
 		}
 		pods = append(pods, dns.Endpoint{
 			Replica: regions.ReplicaID{Cluster: c.Name, Pool: p.Pool, Ordinal: p.Ordinal},
@@ -114,8 +116,8 @@ const clockStep = 24 * time.Hour
 func (s *Server) checkAge(kept, known time.Time) error {
 	now := s.now()
 	if age := now.Sub(kept); age > expire*time.Second {
-		return fmt.Errorf("the records were saved %s ago and have not been refreshed since (maximum age: %s)", age.Round(time.Hour),
-			expire*time.Second)
+		return fmt.Errorf("the records were saved %.0f hours ago, and expire after %.0f hours", age.Hours(),
+			(expire * time.Second).Hours())
 	}
 	if last := latest(kept, known); last.Sub(now) > clockStep {
 		return fmt.Errorf("the records' timestamp %s is in the future, so their age is unknown; check the system clock",
@@ -143,4 +145,13 @@ func (s *Server) learnSeeds(known []knownSeed) {
 func isNoAddress(text string) bool {
 	_, err := netip.ParseAddr(text)
 	return err != nil
+}
+
+// formatServices lists the Service of each pool in the format of --service.
+func formatServices(services map[string]string) string {
+	var pairs []string
+	for _, pool := range slices.Sorted(maps.Keys(services)) {
+		pairs = append(pairs, pool+"="+services[pool])
+	}
+	return strings.Join(pairs, " ")
 }

@@ -190,9 +190,10 @@ func (n *notifier) signatureFault(reply *mdns.Msg) string {
 	case mdns.RcodeBadTime:
 		return "the secondary's clock differs from the local clock by more than five minutes (BADTIME): synchronise the clocks"
 	case mdns.RcodeBadKey:
-		return "the secondary has no TSIG key " + n.key.name + " with this algorithm (BADKEY): configure the same key on both servers"
+		return "the secondary has no TSIG key named \"" + n.key.name + "\" with the same algorithm (BADKEY). Configure the same key on " +
+			"both servers"
 	case mdns.RcodeBadSig:
-		return "the secondary has a different secret for TSIG key " + n.key.name + " (BADSIG): configure the same key on both servers"
+		return "the secondary has a different secret for TSIG key \"" + n.key.name + "\" (BADSIG). Configure the same key on both servers"
 	}
 	return ""
 }

@@ -280,6 +280,6 @@ func (s *Server) unsynced(cause error) error {
 		}
 		problems = multierror.Append(problems, err)
 	}
-	return fmt.Errorf("DNS records of zone %s: %w while waiting for the initial sync: %w",
+	return fmt.Errorf("the DNS records of zone %s did not finish their initial sync (%w): %w",
 		strings.TrimSuffix(s.zone.current.Load().origin, "."), cause, problems.ErrorOrNil())
 }

@@ -40,12 +40,12 @@ func (s *Server) restoreState(ctx context.Context, state State) (after *uint32) 
 	}
 	after, err := s.restore(ctx, state.Load)
 	if err != nil {
-		s.log.Error("failed to restore some or all of the saved state. Queries for a cluster with no known DNS records return SERVFAIL "+
-			"until that cluster is synced", "error", err)
+		s.log.Error("could not fully restore the saved DNS records. If a cluster's records were not restored, queries for its names "+
+			"return SERVFAIL until the cluster is synced", "error", err)
 	}
 	if _, foreign := errors.AsType[foreignState](err); foreign {
-		s.log.Error("this DNS server will not save its state, to avoid overwriting an existing saved state that it cannot use. Delete " +
-			"the existing state, or choose another location")
+		s.log.Error("saving state is disabled, because it would overwrite the state of another deployment, DNS zone or quorate version. " +
+			"Delete the existing state or choose another location, then restart this DNS server")
 		s.state = nil
 	}
 	return after
@@ -58,7 +58,7 @@ func (s *Server) restoreShared(ctx context.Context, shared Shared) (after *uint3
 	}
 	after, err := s.restore(ctx, shared.Load)
 	if err != nil {
-		s.log.Warn("failed to restore some or all of the state shared by the zone's other DNS servers", "error", err)
+		s.log.Warn("could not fully restore the DNS records shared by the zone's other DNS servers", "error", err)
 	}
 	return after
 }

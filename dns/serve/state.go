@@ -98,18 +98,18 @@ func (k knownState) seal() ([]byte, error) {
 func unsealState(data []byte) (knownState, error) {
 	var sealed sealedState
 	if err := json.Unmarshal(data, &sealed); err != nil {
-		return knownState{}, fmt.Errorf("not a valid DNS server state: %w", err)
+		return knownState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
 	}
 	if major, _, _ := strings.Cut(sealed.FormatVersion, "."); major != "1" {
-		return knownState{}, foreignState{fmt.Errorf("unsupported state format %q; this version uses %s", sealed.FormatVersion,
-			stateVersion)}
+		return knownState{}, foreignState{fmt.Errorf("the state has unsupported format version %q; this version of quorate uses %s",
+			sealed.FormatVersion, stateVersion)}
 	}
 	if sum := sha256.Sum256(sealed.State); hex.EncodeToString(sum[:]) != sealed.SHA256 {
 		return knownState{}, errors.New("the saved state is corrupt: checksum mismatch")
 	}
 	var known knownState
 	if err := json.Unmarshal(sealed.State, &known); err != nil {
-		return knownState{}, fmt.Errorf("not a valid DNS server state: %w", err)
+		return knownState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
 	}
 	if known.Kept.IsZero() { // it is of a version before 1.2, and was kept when the last cluster told something, or later
 		for _, c := range known.Clusters {

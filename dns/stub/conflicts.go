@@ -54,8 +54,8 @@ func (c *corefile) conflicts(where string, e Entry, own *fragment, port string) 
 		}
 	}
 	for _, d := range c.imports {
-		notes = append(notes, fmt.Sprintf("%s, line %d: cannot read the files of `import %s`. Check manually that they do not conflict "+
-			"with the stub entry", where, d.line, strings.Join(d.args, " ")))
+		notes = append(notes, fmt.Sprintf("%s, line %d: quorate cannot read the files that `import %s` loads. Check manually that those "+
+			"files do not conflict with the stub entry", where, d.line, strings.Join(d.args, " ")))
 	}
 	return notes, err
 }
@@ -83,7 +83,7 @@ func (c *corefile) claims(b block, port string) []claim {
 			continue
 		}
 		zones = append(zones, z.name)
-		k := claim{zone: z.name, line: key.line, by: "a server block for " + key.text}
+		k := claim{zone: z.name, line: key.line, by: "the server block \"" + key.text + "\""}
 		k.holds = z.name != "." && slices.ContainsFunc(directives, func(d directive) bool {
 			first, holds := answers()[d.name]
 			return holds && len(d.args) <= first // for the zones of the block
@@ -133,11 +133,11 @@ func (e Entry) against(k claim) (why, note string) {
 	for _, name := range names {
 		switch {
 		case k.zone == name:
-			return fmt.Sprintf("%s already handles %s. To let quorate add its stub entry, remove that configuration first", k.by,
-				bare(name)), ""
+			return fmt.Sprintf("cannot add the stub entry, because %s already handles queries for %s. Remove that configuration first",
+				k.by, bare(name)), ""
 		case dns.Within(k.zone, name):
-			return fmt.Sprintf("%s handles %s, a subdomain of %s, and would take precedence over the stub entry. Remove that "+
-				"configuration first", k.by, bare(k.zone), bare(name)), ""
+			return fmt.Sprintf("cannot add the stub entry for %s, because %s would still handle queries for the subdomain %s. Remove "+
+				"that configuration first", bare(name), k.by, bare(k.zone)), ""
 		}
 	}
 	switch {
@@ -150,7 +150,8 @@ func (e Entry) against(k claim) (why, note string) {
 		return fmt.Sprintf("%s serves its own records for %s, and the stub entry would shadow any records under %s. If you have no DNS "+
 			"records under that name, re-run with --force", k.by, bare(k.zone), bare(e.Zone)), ""
 	}
-	return "", fmt.Sprintf("%s forwards %s; the stub entry takes precedence for %s", k.by, bare(k.zone), bare(e.Zone))
+	return "", fmt.Sprintf("%s forwards queries for %s. This is not a conflict, because the stub entry takes precedence for %s", k.by,
+		bare(k.zone), bare(e.Zone))
 }
 
 func bare(name string) string { return strings.TrimSuffix(name, ".") }

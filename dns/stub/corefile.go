@@ -235,8 +235,8 @@ func (c *corefile) openEnded(where string) error {
 	for _, d := range c.imports {
 		if brought := c.expand([]directive{d}, 0); len(brought) > 0 && brought[0].name != "import" && !brought[len(brought)-1].nested {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
-				Line: d.line, Why: "this import expands to a server block without braces, so CoreDNS would read the stub entry as part " +
-					"of that block. Move the import inside a server block that has braces",
+				Line: d.line, Why: "cannot add the stub entry after this import: the imported server block has no braces, so CoreDNS " +
+					"would read the entry as part of it. Move the import inside a server block that has braces",
 			})
 		}
 	}

@@ -131,7 +131,8 @@ func (in ChainInput) rewrites(c regions.Cluster) ([]Rewrite, error) {
 	for _, pool := range t.Pools(c) {
 		service := in.Services[pool.Name]
 		if service == "" {
-			return nil, fmt.Errorf("cluster %s: cannot determine the governing Service of StatefulSet %s", c.Name, pool.Name)
+			return nil, fmt.Errorf("cluster %s: cannot determine the headless Service (spec.serviceName) of StatefulSet %s", c.Name,
+				pool.Name)
 		}
 		services[service] = true
 		out = append(out, Rewrite{

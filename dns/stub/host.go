@@ -35,8 +35,8 @@ func (c *corefile) host() (Host, error) {
 			z := zoneOf(key.text)
 			if z.unknown {
 				unknown = &SyntaxError{
-					Line: b.line, Why: "cannot determine whether this server block serves the root zone (`.`), whose port the stub " +
-						"entry must use. Replace " + key.text + " with its literal value",
+					Line: b.line, Why: "cannot expand " + key.text + " in this server block. Replace it with its literal value. quorate " +
+						"must find the server block of the root zone (`.`), because the stub entry uses the same port",
 				}
 			}
 			if z.name != "." || found && portOf(z.port) != portOf(out.Port) {
@@ -53,9 +53,8 @@ func (c *corefile) host() (Host, error) {
 			out.Bind = append(out.Bind, slices.DeleteFunc(bound, func(a string) bool { return slices.Contains(out.Bind, a) })...)
 			if everywhere && len(out.Bind) > 0 {
 				return out, &SyntaxError{
-					Line: b.line, Why: "the server blocks for the root zone (`.`) are inconsistent: one has a `bind` directive and " +
-						"another does not. Set `bind` in both blocks, so that quorate can determine the listen addresses for the stub " +
-						"entry",
+					Line: b.line, Why: "cannot determine the listen addresses for the stub entry, because only some server blocks for " +
+						"the root zone (`.`) have a `bind` directive. Set `bind` in all of them",
 				}
 			}
 		}

@@ -102,7 +102,8 @@ func TestSnippetsOfSnippets(t *testing.T) {
 	text := "(inner) {\n  forward bank.db.example.com 10.9.9.9\n}\n(outer) {\n  import inner\n}\n" +
 		strings.Replace(kubeadm, "    errors\n", "    errors\n    import outer\n", 1)
 	edit := planned(t, corefileInput(text, delegation(t, "10.96.0.53")))
-	if edit.State != Foreign || edit.Changes() || !strings.Contains(edit.Refusal.Error(), "line 9: the forward plugin ") {
+	if edit.State != Foreign || edit.Changes() ||
+		!strings.Contains(edit.Refusal.Error(), "line 9: cannot add the stub entry, because the forward plugin ") {
 		t.Errorf("%+v", edit)
 	}
 }

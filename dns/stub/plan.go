@@ -292,9 +292,11 @@ func (in Input) check(where, after, body string) error {
 	own, err := c.find(in.Entry.Deployment)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: verification failed: the stub entry was not found in the generated configuration: %w", where, err)
+		return fmt.Errorf("%s: internal error: the stub entry is missing from the generated configuration (%w). Report this bug", where,
+			err)
 	case own == nil, own.edited != "", strings.ReplaceAll(own.body, "\r\n", "\n") != body:
-		return fmt.Errorf("%s: verification failed: the stub entry was not found in the generated configuration", where)
+		return fmt.Errorf("%s: internal error: the stub entry is missing or incorrect in the generated configuration. Report this bug",
+			where)
 	}
 	return nil
 }

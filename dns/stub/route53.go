@@ -12,8 +12,8 @@ func (in Input) planResolverRule() Edit {
 	rule := "quorate-" + in.Entry.Deployment
 	edit := Edit{Object: "Route 53 Resolver", Key: "rule " + rule, State: Unseen}
 	if _, hasAddOn := in.Main.Data[CorefileKey]; hasAddOn && in.Around.EKSAutoMode {
-		edit.Notes = append(edit.Notes, "EKS Auto Mode nodes do not read "+in.Main.Object+". If the cluster also has other nodes, run "+
-			"`quorate dns stub --flavour eks` to get their stub entry. For a self-managed CoreDNS, use `--flavour corefile` instead")
+		edit.Notes = append(edit.Notes, "EKS Auto Mode nodes do not read "+in.Main.Object+". Any other nodes in the cluster need a "+
+			"separate stub entry. To print it, run `quorate dns stub --flavour eks` (or `--flavour corefile` if CoreDNS is self-managed)")
 	}
 	if in.Remove {
 		edit.Existed = true
@@ -22,8 +22,8 @@ func (in Input) planResolverRule() Edit {
 		return edit
 	}
 	if len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0 {
-		edit.refuse(Unseen, errors.New("--chain does not work here, because Route 53 Resolver cannot rewrite names. Use `quorate dns "+
-			"stub --to ADDRESS` to forward the zone to a DNS server"))
+		edit.refuse(Unseen, errors.New("--chain is not supported with Route 53 Resolver, which cannot rewrite names. Use "+
+			"`quorate dns stub --to ADDRESS` to forward the zone to a DNS server"))
 		return edit
 	}
 	var targets []string

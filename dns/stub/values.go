@@ -26,8 +26,8 @@ func (in Input) planValues() (Edit, error) {
 	if !given {
 		live, known := in.Main.Data[CorefileKey]
 		if !known {
-			return edit, fmt.Errorf("%s contain no \"%s\" key, so the cluster's current Corefile is needed. Pass it with `quorate dns "+
-				"stub --corefile FILE`", in.Main.Object, corefileValue)
+			return edit, fmt.Errorf("there is no \"%s\" key in %s. Pass the cluster's current Corefile with `quorate dns stub "+
+				"--corefile FILE`", corefileValue, in.Main.Object)
 		}
 		corefile = live
 	}
@@ -65,10 +65,18 @@ func corefileOf(text string) (corefile string, given bool, err error) {
 
 func valuesOf(text string) (map[string]any, error) {
 	var values map[string]any
-	if err := yaml.Unmarshal([]byte(text), &values); err != nil { // JSON is YAML
-		return nil, fmt.Errorf("the configuration values are not valid JSON or YAML: %w", explainYAML(err, text))
+	err := yaml.Unmarshal([]byte(text), &values) // JSON is YAML
+	if err == nil {
+		return values, nil
 	}
-	return values, nil
+	var document yaml.Node
+	if yaml.Unmarshal([]byte(text), &document) == nil && len(document.Content) == 1 && document.Content[0].Kind != yaml.MappingNode {
+		return nil, errors.New("the configuration values must be a JSON object or a YAML mapping, such as {\"replicaCount\": 2}")
+	}
+	if invalid, ok := errors.AsType[*yaml.TypeError](err); ok { // such as a duplicate key
+		err = errors.New(strings.Join(invalid.Errors, "; "))
+	}
+	return nil, fmt.Errorf("the configuration values are not valid JSON or YAML: %w", explainYAML(err, text))
 }
 
 // withCorefile sets the corefile: in JSON in the place of its value, in YAML in the place of its lines. What

@@ -78,8 +78,8 @@ func adoptCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.options.Zone, "zone", "", "DNS `zone` for the replicas' cross-cluster DNS names")
 	flags.StringArrayVar(&o.options.Authorities, "authority", nil, "authoritative DNS server for --zone, as `host:port`; required to "+
 		"run a plan, except in a sandbox")
-	flags.StringVar(&o.options.Model, "model", "", "quorum model of a database without a built-in profile: `quorum-group` (all replicas "+
-		"vote in one group) or \"none\"")
+	flags.StringVar(&o.options.Model, "model", "", "quorum `model` of a database that has no built-in profile: \"quorum-group\" (all "+
+		"replicas vote in one group) or \"none\"")
 	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "also take ownership of the fields owned by this field `manager`; fields of "+
 		"kubectl and Helm are always adopted (repeatable)")
 	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "`directory` in which to write topology.yaml and base/")

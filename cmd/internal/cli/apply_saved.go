@@ -56,8 +56,9 @@ func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
 			a.planAgain(file, said...))
 	}
 	if unsaid := slices.DeleteFunc(slices.Clone(wanted), isIn(said)); len(unsaid) > 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("plan %s was saved with %s. Override flags must be repeated at apply time, so "+
-			"that a tampered plan file cannot set them (nothing was changed)", file, strings.Join(unsaid, " "))),
+		return failure.Advise(failure.Invalid(fmt.Errorf("plan %s was saved with %s, so the apply command needs the same flags (nothing "+
+			"was changed). Override flags must be repeated at apply time, so that a tampered plan file cannot set them", file,
+			strings.Join(unsaid, " "))),
 			"to confirm the overrides, run: "+a.applyFile(file, all))
 	}
 	given.Again, given.Rebuilt = saved.Again, saved.Rebuilt

@@ -78,8 +78,8 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("cannot create the output directory: %w", err)
+	if err := createDir(dir); err != nil {
+		return fmt.Errorf("--output-dir: %w", err)
 	}
 	ca := filepath.Join(dir, "ca.crt") // first, since there may be the one of another deployment
 	if existing, err := os.ReadFile(ca); err == nil && string(existing) != string(trusted) {

@@ -59,7 +59,7 @@ func (a certsCmd) check(ctx context.Context) error {
 	}
 	err = errors.Join(err, unfit(w, wrong, urgent))
 	if unkept := session.CertificatesOf(w).Unkept(ctx); len(checked) > 0 && len(unkept) > 0 {
-		err = errors.Join(err, failure.Advise(fmt.Errorf("the CA private key is missing in %s", strings.Join(unkept, ", ")),
+		err = errors.Join(err, failure.Advise(fmt.Errorf("the CA private key is missing in these clusters: %s", strings.Join(unkept, ", ")),
 			"if another cluster has the key, run `quorate certs rotate` to copy it. Otherwise, restore the key from a backup. If there "+
 				"is no backup, replace the CA with `quorate certs rotate --ca`"))
 	}

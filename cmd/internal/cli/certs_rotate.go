@@ -88,7 +88,7 @@ func (o rotateOptions) next() (*certificates.CA, error) {
 	}
 	ca, err := certificates.ReadCA(certificate, key)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("cannot use %s and %s as a CA: %w", o.certificate, o.key, err))
+		return nil, failure.Invalid(fmt.Errorf("cannot use certificate file %s and key file %s as a CA: %w", o.certificate, o.key, err))
 	}
 	return ca, nil
 }

@@ -42,7 +42,8 @@ func oneShell(cmd *cobra.Command, args []string) error {
 	known := strings.Join(shells(), ", ")
 	switch {
 	case len(args) != 1:
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s expects one shell name, got %d arguments", cmd.CommandPath(), len(args))),
+		return failure.Advise(failure.Invalid(fmt.Errorf("`%s` expects one shell name, but got %d arguments", cmd.CommandPath(),
+			len(args))),
 			"specify one of: "+known)
 	case !slices.Contains(shells(), args[0]):
 		return failure.Advise(failure.Invalid(fmt.Errorf("unsupported shell %q", args[0])), "specify one of: "+known)

@@ -249,8 +249,8 @@ func (p *publication) trouble() error {
 	}
 	if len(refused) > 0 {
 		return failure.Advise(failure.Unsafe(shown{
-			errors.Join(append(refused, failed...)...), "refusing to delete DNS records: too many names would be deleted at once; see " +
-				"the zones above",
+			errors.Join(append(refused, failed...)...), "refusing to delete DNS records, because the number of deletions exceeds the " +
+				"safety limit; see the DNS zones listed above",
 		}), "check that you are using the correct topology file and clusters. If the deletions are intended, pass --allow-deletes")
 	}
 	if len(failed) > 0 {

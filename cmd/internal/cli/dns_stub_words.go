@@ -144,8 +144,8 @@ func (s stubParts) blocked() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Advise(failure.Unsafe(fmt.Errorf("refusing to write the stub domain entry in %s; see the reasons above (nothing was "+
-		"changed)", strings.Join(names, ", "))), "fix these problems, or select other clusters with --cluster")
+	return failure.Advise(failure.Unsafe(fmt.Errorf("refusing to write the stub domain entry in these clusters: %s. See the reasons "+
+		"above (nothing was changed)", strings.Join(names, ", "))), "fix these problems, or select other clusters with --cluster")
 }
 
 // unsettled returns the error for clusters in which the entry is missing or wrong.
@@ -154,7 +154,7 @@ func (s stubParts) unsettled() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Advise(fmt.Errorf("the stub domain entry is missing or incorrect in %s", strings.Join(names, ", ")),
+	return failure.Advise(fmt.Errorf("the stub domain entry is missing or incorrect in these clusters: %s", strings.Join(names, ", ")),
 		"review `quorate dns stub`, then write the entry with `quorate dns stub --apply`")
 }
 
@@ -172,7 +172,7 @@ func (s stubParts) next(a *app, o stubOptions) {
 				ways = append(ways, way)
 			}
 		}
-		fmt.Fprintln(a.err, "nothing was changed; "+strings.Join(ways, "; ")+s.others())
+		fmt.Fprintln(a.err, "nothing was changed. To make the change, "+strings.Join(ways, ". Also ")+s.others())
 	case stub.Writable:
 		fmt.Fprintf(a.err, "nothing was changed; re-run with --apply to %s the stub domain entry\n", verb)
 	case stub.Refused, stub.Settled: // the error says it, or there is nothing to do

@@ -151,8 +151,8 @@ func mendHoles(doc matrix.Document, updated bool) string {
 		next = append(next, "check that the DNS servers and replicas listed above are running and reachable from this machine")
 	}
 	if bare > 0 {
-		next = append(next, "re-run the command without --from-clusters, because the database image has neither getent nor nslookup. To "+
-			"test DNS from a temporary pod instead, run `quorate preflight --probe-image IMAGE`")
+		next = append(next, "omit --from-clusters: it needs getent or nslookup, and the database image has neither. To test DNS from "+
+			"inside the clusters, run `quorate preflight --probe-image IMAGE`")
 	}
 	return strings.Join(next, ". Also ")
 }

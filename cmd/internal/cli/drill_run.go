@@ -116,8 +116,9 @@ func (o *drillOptions) flags(cmd *cobra.Command) {
 	flags.DurationVar(&o.watch, "observe", time.Minute, "how long to probe before the failure and after recovery")
 	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "recovery time objective (RTO): maximum time from the start of the "+
 		"failure until all probes succeed again")
-	flags.StringArrayVar(&o.asks, "probe", nil, "also probe this `address` from this machine: http://…, https://…, tcp://host:port, "+
-		"dns://server/name or exec:command. With pod:command, the command runs in one replica of each unaffected region (repeatable)")
+	flags.StringArrayVar(&o.asks, "probe", nil, "additional `address` to probe (repeatable). These are probed from this machine: "+
+		"http://…, https://…, tcp://host:port, dns://server/name and exec:command. pod:command runs in one replica of each unaffected "+
+		"region")
 	flags.IntVar(&o.most, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
 	flags.BoolVar(&o.writes, "write", false, "write to the database during the drill, and count lost acknowledged writes")
 	flags.IntVar(&o.writesLost, "max-lost-writes", 0, "number of acknowledged writes that may be lost without failing the drill")

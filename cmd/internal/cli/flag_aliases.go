@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -77,4 +78,16 @@ func drillFlag(field string) string {
 		return current
 	}
 	return field
+}
+
+// explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.
+func explainFlagGroup(err error) error {
+	_, set, found := strings.Cut(err.Error(), "none of the others can be; [")
+	set, _, _ = strings.Cut(set, "]")
+	names := strings.Fields(set)
+	if !found || len(names) < 2 {
+		return err
+	}
+	last := len(names) - 1
+	return fmt.Errorf("--%s and --%s cannot be used together", strings.Join(names[:last], ", --"), names[last])
 }

@@ -87,7 +87,8 @@ func (a initCmd) askForRegistry(ctx context.Context, answer *string) error {
 		fmt.Fprintf(a.err, "%s, such as registry.example.com/team [none]: ", what)
 		text, err := a.readLine(ctx)
 		if err != nil {
-			return failure.Advise(fmt.Errorf("no input for the prompt %q (%w): %w", what, err, errNotApproved),
+			return failure.Advise(fmt.Errorf("cannot read an answer to the prompt %q from standard input (%w): %w", what, err,
+				errNotApproved),
 				"re-run the command and answer the prompt, or pass --registry")
 		}
 		text = bareRegistry(text)
@@ -124,7 +125,7 @@ func (a initCmd) askFor(ctx context.Context, q *question) error {
 		fmt.Fprintf(a.err, "%s: ", prompt)
 		text, err := a.readLine(ctx)
 		if err != nil {
-			err = fmt.Errorf("no input for the prompt %q (%w): %w", q.text, err, errNotApproved)
+			err = fmt.Errorf("cannot read an answer to the prompt %q from standard input (%w): %w", q.text, err, errNotApproved)
 			return failure.Advise(err, "re-run the command and answer the prompt, or pass "+q.flag)
 		}
 		text = cmp.Or(text, q.otherwise)

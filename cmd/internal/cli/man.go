@@ -42,13 +42,13 @@ func manCommand() *cobra.Command {
 
 func oneDirectory(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return failure.Invalid(fmt.Errorf("%s expects one directory, got %d arguments", cmd.CommandPath(), len(args)))
+		return failure.Invalid(fmt.Errorf("`%s` expects one directory, but got %d arguments", cmd.CommandPath(), len(args)))
 	}
 	return nil
 }
 
 func writePages(root *cobra.Command, dir string, markdown bool) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := createDir(dir); err != nil {
 		return err
 	}
 	if markdown {

@@ -40,14 +40,23 @@ func writeNew(dir string, files map[string][]byte) error {
 	}
 	for _, name := range missing {
 		path := filepath.Join(dir, filepath.FromSlash(name))
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return fmt.Errorf("cannot create the directory for %s: %w", path, err)
+		if err := createDir(filepath.Dir(path)); err != nil {
+			return fmt.Errorf("cannot write %s: %w", path, err)
 		}
 		if err := writeFile(path, files[name]); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// createDir creates a directory and its parents. The error names the directory that could not be created, instead of the system call.
+func createDir(dir string) error {
+	err := os.MkdirAll(dir, 0o755)
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return &fs.PathError{Op: "cannot create directory", Path: failed.Path, Err: failed.Err}
+	}
+	return err
 }
 
 // writeFile creates a file that must not exist yet, and makes it durable.

@@ -85,6 +85,8 @@ func nextForPath(err *fs.PathError) string {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		check = "the path %s"
+	case errors.Is(err, syscall.ENOTDIR):
+		check = "the path %s for a file where a directory is expected"
 	case errors.Is(err, fs.ErrPermission):
 		check = "that you have permission to access %s"
 	}

@@ -16,10 +16,10 @@ import (
 type peopleCmd struct{ *app }
 
 // pauseAndRemovals explains what a pause does to a run that removes or replaces members.
-const pauseAndRemovals = "A run that removes or replaces replicas does not wait while paused: it releases the lock and exits with code " +
-	"14.\nBefore exiting, it finishes any replacement that has started, and any removal that can no longer be cancelled.\n" +
-	"To cancel a removal, restore the replica count or the cluster in the topology file, and run `quorate apply` while\n" +
-	"still paused. Then run `quorate resume`."
+const pauseAndRemovals = "A run that removes or replaces replicas exits (code 14) instead of waiting, and releases the lock.\n" +
+	"It first finishes any replacement that has started, and any removal that can no longer be cancelled.\n" +
+	"To cancel a removal: (1) restore the replica count or the cluster in the topology file,\n" +
+	"(2) run `quorate apply` while still paused, (3) run `quorate resume`."
 
 func pauseCommand(a *app) *cobra.Command {
 	c := peopleCmd{a}

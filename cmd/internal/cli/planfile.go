@@ -42,7 +42,8 @@ func readPlanFile(file string) ([]byte, error) {
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("cannot read saved plan %s: %w", file, errNotRegular)
 	case info.Size() > planLimit:
-		return nil, fmt.Errorf("%s is too large to be a saved plan (%d bytes)", file, info.Size())
+		return nil, fmt.Errorf("%s is too large to be a saved plan (%d bytes). Specify a file saved by `quorate plan -o`", file,
+			info.Size())
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -73,7 +74,9 @@ func mayWritePlan(file string) error {
 	info, err := os.Lstat(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if _, err := os.Stat(filepath.Dir(file)); err != nil {
+		if _, err := os.Stat(filepath.Dir(file)); errors.Is(err, fs.ErrNotExist) {
+			return failure.Invalid(fmt.Errorf("cannot save the plan: directory %s does not exist", filepath.Dir(file)))
+		} else if err != nil {
 			return failure.Invalid(fmt.Errorf("cannot save the plan: %w", err))
 		}
 		return nil

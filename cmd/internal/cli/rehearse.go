@@ -106,8 +106,8 @@ func rehearseCommand(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&o.from, "from", "", "start from the state that this topology `FILE` describes")
 	cmd.Flags().StringVar(&o.replace, "replace", "", "simulate replacing replica `CLUSTER/POD` after it loses its volume")
 	cmd.Flags().DurationVar(&o.restart, "restart-time", 30*time.Second, "simulated time that a replica takes to restart")
-	cmd.Flags().StringArrayVar(&losses, "lose", nil, "simulate the failure `LOSS[@STEP]`: a region, a zone, a replica, a replica's "+
-		"node, or \"quorate\" (the machine that runs quorate)")
+	cmd.Flags().StringArrayVar(&losses, "lose", nil, "failure to simulate, as `LOSS[@STEP]`. LOSS is a region, an availability zone, a "+
+		"replica, a replica's node, or \"quorate\" (the machine that runs quorate). STEP is the plan step at which the failure occurs")
 	cmd.Flags().BoolVar(&o.everyLoss, "every-loss", false, "simulate every failure at every step, and show the worst case of each")
 	cmd.Flags().DurationVar(&o.away, "outage-duration", 10*time.Minute, "simulated duration of a region, zone or node outage")
 	skipDataVolumeChecksFlag(cmd, a)

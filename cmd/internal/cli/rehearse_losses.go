@@ -136,8 +136,8 @@ func stuck(outcomes ...fleet.Outcome) error {
 	var errs []error
 	for _, o := range outcomes {
 		if o.Stuck != "" {
-			errs = append(errs, fmt.Errorf("the simulated rollout could not resume after %s failed and recovered: %s", o.Loss.Title(),
-				o.Stuck))
+			errs = append(errs, fmt.Errorf("after the simulated failure of %s had ended, the rollout could not resume: %s",
+				o.Loss.Title(), o.Stuck))
 		}
 	}
 	return errors.Join(errs...)

@@ -34,7 +34,7 @@ func replaceCommand(a *app) *cobra.Command {
 			if all && len(args) == 0 || !all && len(args) == 1 && strings.Contains(args[0], "/") {
 				return nil
 			}
-			return failure.Invalid(fmt.Errorf("%s requires either one replica as CLUSTER/POD, such as use1/bank-2, or --all",
+			return failure.Invalid(fmt.Errorf("`%s` requires either --all or one replica as CLUSTER/POD, such as use1/bank-2",
 				cmd.CommandPath()))
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -107,6 +107,6 @@ func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost str
 
 // leaveClaimsFlag is the flag of every command that may give up disks.
 func leaveClaimsFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "if an old PV cannot be rebound to a new PVC named kept-*, "+
-		"retain the PV under its original PVC name")
+	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "keep the original name of a removed replica's PVC if quorate "+
+		"cannot move its PV to a new PVC named kept-* (for example, because RBAC or a quota prevents it)")
 }

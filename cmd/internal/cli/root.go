@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"strings"
@@ -89,7 +90,8 @@ func (a *app) rootCommand() *cobra.Command {
 // configure reads the settings. Flags take precedence over QUORATE_* variables, and these over the settings file.
 func (a *app) configure(cmd *cobra.Command) error {
 	if err := cmd.ValidateFlagGroups(); err != nil {
-		return failure.Advise(failure.Invalid(err), fmt.Sprintf("see `%s --help`", cmd.CommandPath()))
+		return failure.Advise(failure.Invalid(explainFlagGroup(err)),
+			fmt.Sprintf("pass only one of these flags; see `%s --help`", cmd.CommandPath()))
 	}
 	a.settings.SetEnvPrefix("QUORATE")
 	a.settings.SetEnvKeyReplacer(strings.NewReplacer("-", "_"))
@@ -144,6 +146,9 @@ func (a *app) readSettings(known *pflag.FlagSet) error {
 	const correct = "fix the settings file, or select another with --config or QUORATE_CONFIG"
 	data, err := os.ReadFile(path)
 	if err != nil {
+		if failed, ok := errors.AsType[*fs.PathError](err); ok {
+			err = failed.Err // the message already has the path
+		}
 		return invalid(err, correct)
 	}
 	data = regions.InUTF8(data)
@@ -166,7 +171,7 @@ func (a *app) json() bool { return a.settings.GetString("output") == "json" }
 // noArguments refuses arguments with the documented exit code.
 func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		err := fmt.Errorf("%s takes no arguments, got %s", cmd.CommandPath(), strings.Join(args, " "))
+		err := fmt.Errorf("`%s` takes no arguments, but got %q", cmd.CommandPath(), strings.Join(args, " "))
 		return failure.Advise(failure.Invalid(err), fmt.Sprintf("remove the arguments, or see `%s --help`", cmd.CommandPath()))
 	}
 	return nil
@@ -176,7 +181,7 @@ func noArguments(cmd *cobra.Command, args []string) error {
 func atMostOne(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 1 {
-			return failure.Invalid(fmt.Errorf("%s takes %s, got %s", cmd.CommandPath(), what, strings.Join(args, " ")))
+			return failure.Invalid(fmt.Errorf("`%s` takes %s, but got %q", cmd.CommandPath(), what, strings.Join(args, " ")))
 		}
 		return nil
 	}
@@ -186,7 +191,7 @@ func atMostOne(what string) cobra.PositionalArgs {
 func exactlyOne(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {
-			return failure.Advise(failure.Invalid(fmt.Errorf("%s takes %s", cmd.CommandPath(), what)),
+			return failure.Advise(failure.Invalid(fmt.Errorf("`%s` takes %s", cmd.CommandPath(), what)),
 				fmt.Sprintf("see `%s --help`", cmd.CommandPath()))
 		}
 		return nil

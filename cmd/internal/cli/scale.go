@@ -53,7 +53,7 @@ func scaleCommand(a *app) *cobra.Command {
 
 func atLeastOneTarget(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return failure.Invalid(fmt.Errorf("%s requires REGION=N or CLUSTER=N, such as use1=5", cmd.CommandPath()))
+		return failure.Invalid(fmt.Errorf("`%s` requires REGION=N or CLUSTER=N, such as use1=5", cmd.CommandPath()))
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (a scaleCmd) scale(ctx context.Context, targets []string, how consent) erro
 		},
 	})
 	if err != nil && written {
-		fmt.Fprintf(a.err, "%s keeps the new replica counts; run `quorate apply` to resume\n", e.file)
+		fmt.Fprintf(a.err, "scaling did not finish, but %s keeps the new replica counts. To resume, run `quorate apply`\n", e.file)
 	}
 	return err
 }

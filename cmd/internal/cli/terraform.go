@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,7 +93,7 @@ func readQuery(in io.Reader) (map[string]string, error) {
 	}
 	query := map[string]string{}
 	if err := json.Unmarshal(regions.InUTF8(text), &query); err != nil {
-		return nil, err
+		return nil, explainQuery(err, text)
 	}
 	known := []string{"kubeconfig", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
@@ -101,6 +102,20 @@ func readQuery(in io.Reader) (map[string]string, error) {
 		}
 	}
 	return query, nil
+}
+
+// explainQuery describes why a query cannot be decoded, without the Go types that encoding/json mentions.
+func explainQuery(err error, text []byte) error {
+	mismatch, wrongType := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case strings.TrimSpace(string(text)) == "":
+		return errors.New("the input is empty")
+	case !wrongType:
+		return fmt.Errorf("not valid JSON (%w)", err)
+	case mismatch.Type.Kind() == reflect.String:
+		return fmt.Errorf("every value must be a string, but found a JSON %s", mismatch.Value)
+	}
+	return fmt.Errorf("expected a JSON object, but found a JSON %s", mismatch.Value)
 }
 
 func externalAnswer(in planner.Input, plan *planner.Plan) map[string]string {

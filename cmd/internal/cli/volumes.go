@@ -72,7 +72,7 @@ func diskNames(cmd *cobra.Command, args []string) error {
 		return len(parts) > 2 || slices.Contains(parts, "")
 	}
 	if len(args) == 0 || slices.ContainsFunc(args, malformed) {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s requires one or more retained PVCs, each as NAME or CLUSTER/NAME",
+		return failure.Advise(failure.Invalid(fmt.Errorf("`%s` requires one or more retained PVCs, each as NAME or CLUSTER/NAME",
 			cmd.CommandPath())),
 			"run `quorate volumes` to list the retained PVCs")
 	}

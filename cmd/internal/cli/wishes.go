@@ -44,8 +44,8 @@ func planFlags(cmd *cobra.Command, a *app) {
 	flags.BoolVar(&a.wishes.Again, "reapply", false, "re-apply a change that was rolled back")
 	flags.BoolVar(&a.wishes.NewCA, "new-ca", false, "create a new CA if the previous CA is lost and only the database's PVCs remain. "+
 		"Every client then needs a new certificate")
-	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "restart `REPLICA` (such as use1/bank-2) with an empty volume when "+
-		"its PVC is Terminating. No other change is applied")
+	flags.StringArrayVar(&a.wishes.loseDisk, "discard-volume", nil, "discard the data of a `REPLICA` (such as use1/bank-2) whose PVC is "+
+		"Terminating, and restart it with an empty volume. No other change is applied")
 	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-expand", false, "restart replicas one at a time to expand volumes that do not "+
 		"support online expansion")
 	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "apply a new storage size or StorageClass only to new PVCs. To migrate "+

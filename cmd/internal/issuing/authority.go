@@ -102,8 +102,8 @@ func (k keeping) read(
 	}
 	newest, one, other, ok := certificates.Newest(kept)
 	if !ok {
-		return newest, nil, nil, fmt.Errorf("%s and %s store different CAs in Secret %s. Check which CA issued the replicas' "+
-			"certificates, and delete the Secret with the other CA", keepers[one], keepers[other], regions.CAName(k.Topology.Metadata.Name))
+		return newest, nil, nil, fmt.Errorf("clusters %s and %s store different CAs in Secret %s. Delete the Secret in the cluster "+
+			"whose CA did not issue the replicas' certificates", keepers[one], keepers[other], regions.CAName(k.Topology.Metadata.Name))
 	}
 	return newest, copies, silent, nil
 }

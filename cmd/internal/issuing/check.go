@@ -88,7 +88,8 @@ func distrust(ca planner.CA, id regions.ReplicaID, witnesses []certificates.Witn
 	if ca.Kept == "" || own.Trusted == "" || own.Includes(ca.Kept) {
 		return ""
 	}
-	return "was not issued by the CA stored in " + strings.Join(ca.KeptIn, ", ") + ", and the replica does not trust that CA"
+	return "was not issued by the deployment's CA (stored in " + strings.Join(ca.KeptIn, ", ") + "), and the replica does not trust the " +
+		"deployment's CA"
 }
 
 // judge checks what a replica showed against what the replicas of each cluster trust, and against every name that leads to

@@ -54,12 +54,13 @@ func (r *RecordedSlots) tell(told *serve.Told, err error) {
 	why := unread.list(", ", func(r unreadRecord) string { return r.cluster + ": " + kube.Brief(r.err) })
 	switch whole, brief, lasts := told.Next(why, r.now()); {
 	case whole:
-		r.log.Warn("cannot read the targets of the seed DNS names (join addresses) from any state ConfigMap; leaving those DNS records "+
+		r.log.Warn("cannot read any cluster's state ConfigMap, so the DNS records of the join addresses (seed DNS names) are left "+
 			"unchanged",
 			"error", err)
 	case brief:
 		clusters := unread.list(", ", func(r unreadRecord) string { return r.cluster })
-		r.log.Warn("still cannot read the targets of the seed DNS names (join addresses) from any state ConfigMap", "unread", clusters,
+		r.log.Warn("still cannot read any cluster's state ConfigMap, so the DNS records of the join addresses (seed DNS names) are left "+
+			"unchanged", "unread", clusters,
 			"for", lasts)
 	}
 }

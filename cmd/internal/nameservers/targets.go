@@ -115,7 +115,8 @@ func (z Zone) key(env func(string) string, s keySource) (rfc2136.Key, []string, 
 		key, warnings, err = keyOfEnvironment(env, s)
 	}
 	if err == nil && s.algorithm != "" && key.Algorithm != s.algorithm {
-		err = fmt.Errorf("the key uses algorithm %s, but the topology specifies %s", key.Algorithm, s.algorithm)
+		err = fmt.Errorf("the TSIG key uses algorithm %s, but the topology specifies %s. Use the same algorithm in both", key.Algorithm,
+			s.algorithm)
 	}
 	if err != nil {
 		return rfc2136.Key{}, nil, fmt.Errorf("%s: %w", at, err)

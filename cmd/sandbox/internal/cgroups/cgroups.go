@@ -90,7 +90,7 @@ func (h Hierarchy) makeOnce(path string) error {
 		parent := dir
 		dir = filepath.Join(dir, part)
 		if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
-			return err
+			return fmt.Errorf("cannot create the cgroup: %w", err)
 		}
 		if !slices.Contains(h.Controllers, "cpuset") {
 			continue

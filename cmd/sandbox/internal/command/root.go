@@ -48,7 +48,7 @@ func Run(args []string, sources fs.FS, stdout, stderr io.Writer) int {
 		return int(code)
 	}
 	if err != nil {
-		fmt.Fprintf(stderr, "sandbox: %v\n", err)
+		fmt.Fprintf(stderr, "sandbox: %v\n", explainFlagGroup(err))
 		return 1
 	}
 	return 0
@@ -156,3 +156,15 @@ func (a *app) kubeconfig() *cobra.Command {
 
 // errSandboxDiffers is why `up` does not touch a sandbox of another shape.
 var errSandboxDiffers = errors.New("already exists with different clusters, nodes, feature gates, runtime or Kubernetes version")
+
+// explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.
+func explainFlagGroup(err error) error {
+	_, set, found := strings.Cut(err.Error(), "none of the others can be; [")
+	set, _, _ = strings.Cut(set, "]")
+	names := strings.Fields(set)
+	if !found || len(names) < 2 {
+		return err
+	}
+	last := len(names) - 1
+	return fmt.Errorf("--%s and --%s cannot be used together", strings.Join(names[:last], ", --"), names[last])
+}

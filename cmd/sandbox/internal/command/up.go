@@ -186,8 +186,8 @@ func buildable(wanted *state.Spec) error {
 	case wanted.Light && wanted.Runtime == state.Containers:
 		return fmt.Errorf("--light requires simulated nodes and cannot be combined with --runtime %s", state.Containers)
 	case wanted.Kubernetes != "" && wanted.Runtime == state.Containers:
-		return fmt.Errorf("only control planes are available for Kubernetes %s: with --runtime %s, omit --kubernetes to use %s",
-			wanted.Kubernetes, state.Containers, binaries.KubernetesVersion)
+		return fmt.Errorf("Kubernetes %s is not available with --runtime %s. Omit --kubernetes to use %s", wanted.Kubernetes,
+			state.Containers, binaries.KubernetesVersion)
 	case wanted.Kubernetes != "" && wanted.Light:
 		return fmt.Errorf("--light supports only Kubernetes %s: omit --light to use %s", binaries.KubernetesVersion, wanted.Kubernetes)
 	}

@@ -55,7 +55,7 @@ func (s supervisor) importAll(ctx context.Context) error {
 // importEach imports archives one after another.
 func (s supervisor) importEach(archives []string) error {
 	if err := os.MkdirAll(s.Images.Notes, 0o700); err != nil {
-		return err
+		return fmt.Errorf("cannot create the directory for image metadata: %w", err)
 	}
 	log, err := os.OpenFile(filepath.Join(s.Logs, "images.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {

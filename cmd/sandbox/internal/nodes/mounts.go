@@ -59,7 +59,7 @@ func (d Description) setNetworkSysctls() error {
 func (c Cover) mount(keep []string) error {
 	if c.Make {
 		if err := os.MkdirAll(c.Target, 0o755); err != nil {
-			return err
+			return fmt.Errorf("cannot create a directory for the node's mounts: %w", err)
 		}
 	}
 	target, err := filepath.EvalSymlinks(c.Target)
@@ -88,7 +88,7 @@ func (c Cover) mount(keep []string) error {
 	}
 	for dir, file := range kept {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return err
+			return fmt.Errorf("cannot create a directory for the node's mounts: %w", err)
 		}
 		if err := unix.Mount(fmt.Sprintf("/proc/self/fd/%d", file.Fd()), dir, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
 			return fmt.Errorf("bind-mount %s: %w", dir, err)

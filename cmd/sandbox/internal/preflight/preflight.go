@@ -197,7 +197,7 @@ func overlay(context.Context) error {
 	for _, layer := range []string{"lowerdir", "upperdir", "workdir"} {
 		dir := filepath.Join("/run", layer)
 		if err := os.Mkdir(dir, 0o700); err != nil {
-			return err
+			return fmt.Errorf("cannot create a directory for the preflight check: %w", err)
 		}
 		options = append(options, layer+"="+dir)
 	}

@@ -40,11 +40,11 @@ const (
 func ReadRequest(path string) (Request, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return Request{}, fmt.Errorf("read the sandbox's configuration: %w", err)
+		return Request{}, fmt.Errorf("cannot read the sandbox configuration file: %w", err)
 	}
 	var request Request
 	if err := yaml.UnmarshalStrict(data, &request); err != nil {
-		return Request{}, fmt.Errorf("read the sandbox's configuration %s: %w", path, err)
+		return Request{}, fmt.Errorf("invalid sandbox configuration file %s: %w", path, err)
 	}
 	return request, nil
 }
