@@ -56,8 +56,8 @@ func (z surroundings) blocked(name string, sets []RecordSet) string {
 // withoutOwnership is why no ownership record can stand below the name, which it is written together with.
 func (z surroundings) withoutOwnership(name string) string {
 	if values, ok := z.at(name, TypeDNAME); ok {
-		return "quorate cannot create its ownership TXT record, because a DNAME record redirects all subdomains of the name to " +
-			values + ". Delete the DNAME record"
+		return "quorate cannot create its ownership TXT record under this DNS name, because a DNAME record redirects all its subdomains " +
+			"(target " + values + "). Delete the DNAME record"
 	}
 	for _, t := range []Type{TypeCNAME, TypeDNAME, TypeNS} {
 		if values, ok := z.at(OwnerName(name), t); ok {

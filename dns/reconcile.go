@@ -215,8 +215,8 @@ func (r *reconciler) whose(name string) string {
 		return "the name is owned by a different quorate deployment that is also called " + owner.Deployment + ". Use another DNS zone, " +
 			"or re-run with --overwrite to replace that deployment's DNS records"
 	default:
-		return "the name is owned by deployment " + owner.Deployment + ". Use another DNS zone, or re-run with --overwrite to replace " +
-			"that deployment's DNS records"
+		return "this DNS name is owned by deployment " + owner.Deployment + ". Use another DNS zone, or re-run with --overwrite to " +
+			"replace that deployment's DNS records"
 	}
 	return "the ownership TXT record " + OwnerName(name) + " does not belong to this deployment (value: " + strings.Join(set.Values,
 		", ") + "). Delete the TXT record, or re-run with --overwrite to replace it"

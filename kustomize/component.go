@@ -82,8 +82,8 @@ func (r *besideReader) entry(file string, entry *yaml.Node) error {
 		return fmt.Errorf("%s:%d: %q is outside the topology's directory: copy it into that directory", file, entry.Line, entry.Value)
 	}
 	if err := r.kustomization(target); err != nil {
-		return fmt.Errorf("%s:%d: %q must be a local file or kustomize directory (quorate fetches no remote resources): %s", file,
-			entry.Line, entry.Value, err.Error())
+		return fmt.Errorf("%s:%d: %q must be a local file or kustomize directory, because quorate fetches no remote resources: %s",
+			file, entry.Line, entry.Value, err.Error())
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func readFormerDefinition(dir fs.FS, version string, how reach) (string, error) 
 			return string(text), nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
-			return "", fmt.Errorf("cannot read the profile definition of an earlier version: %w", err)
+			return "", fmt.Errorf("cannot read the database profile as an earlier version of quorate defined it: %w", err)
 		}
 	}
 	return "", nil

@@ -153,8 +153,9 @@ func noSuchPool(c regions.Cluster, pool regions.PoolSize, sets []string) error {
 		there = "the StatefulSets " + strings.Join(sets, ", ")
 	}
 	if len(c.Pools) == 0 && len(sets) > 0 {
-		return fmt.Errorf("spec.base has no StatefulSet named %q (the topology's metadata.name); it has %s. To use another name, "+
-			"replace the cluster's \"replicas\" field in the topology with `pools: {%s: %d}`", pool.Name, there, sets[0], pool.Replicas)
+		return fmt.Errorf("spec.base has no StatefulSet named %q (the topology's metadata.name). It has %s. To use a StatefulSet with a "+
+			"different name, replace the cluster's \"replicas\" field in the topology with `pools: {%s: %d}`", pool.Name, there,
+			sets[0], pool.Replicas)
 	}
 	return fmt.Errorf("the topology lists %q under \"pools\", but no StatefulSet has that name. spec.base has %s", pool.Name, there)
 }

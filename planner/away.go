@@ -67,15 +67,15 @@ func noteEvacuated(pic *picture, d *draft) {
 		doubt, left := pic.doubt(region.Name), slices.Contains(away, region.Name)
 		switch {
 		case left && doubt != "":
-			d.note(fmt.Sprintf("the clusters disagree on whether region %s is evacuated: %s. Until a majority agrees, the region's "+
-				"replicas count as down and the plan skips the region. If the region should be running, run `quorate region restore "+
-				"%s`. Otherwise, run `quorate region evacuate %s`", region.Name, doubt, region.Name, region.Name))
+			d.note(fmt.Sprintf("the clusters disagree on whether region %s is evacuated: %s. Until a majority of clusters agree, "+
+				"quorate skips the region and counts its replicas as down. To bring the region back, run `quorate region restore %s`. "+
+				"To keep it evacuated, run `quorate region evacuate %s`", region.Name, doubt, region.Name, region.Name))
 		case left:
 			d.note("region " + region.Name + " is evacuated: its replicas count as down, and plans skip it until you run `quorate " +
 				"region restore " + region.Name + "`")
 		case doubt != "" && !slices.Contains(pic.Returns, region.Name):
-			d.note(fmt.Sprintf("region %s is treated as not evacuated, but some state ConfigMaps disagree: %s. To correct them, run "+
-				"`quorate region restore %s`", region.Name, doubt, region.Name))
+			d.note(fmt.Sprintf("quorate treats region %s as running, but some state ConfigMaps disagree: %s. To correct those "+
+				"ConfigMaps, run `quorate region restore %s`", region.Name, doubt, region.Name))
 		}
 	}
 }

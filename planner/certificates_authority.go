@@ -192,9 +192,9 @@ func noteLost(pic *picture, d *draft) {
 	d.note("no cluster has the private key of the current CA, so quorate creates a new CA. The replicas will trust both CAs. " +
 		strings.Join(pic.CA.Trust.Told, "; "))
 	if without := pic.withoutKeys(); len(without) > 0 {
-		d.note(fmt.Sprintf("the private keys of the replicas in %s are also lost, so these replicas switch to certificates from the new "+
-			"CA immediately. Clients that do not trust the new CA cannot connect to these replicas. New connections between replicas "+
-			"fail briefly while the certificates reload", strings.Join(without, ", ")))
+		d.note(fmt.Sprintf("the replicas in %s have also lost their private keys, so they get certificates from the new CA immediately. "+
+			"Clients must trust the new CA to connect to these replicas. While the certificates reload, new connections between "+
+			"replicas fail briefly", strings.Join(without, ", ")))
 	}
 }
 
@@ -252,13 +252,13 @@ func (in Input) refusedWhileLost(restore, told string) *Refusal {
 		return &Refusal{
 			Code: codeLostCA, Message: "cannot issue certificates: no cluster has the private key of the CA that the replicas trust" +
 				in.dueText(),
-			Hint: restore + ". If you have no backup, create a new CA with `quorate certs rotate --ca` (the replicas keep trusting the " +
-				"current CA)",
+			Hint: restore + ". If you have no backup, create a new CA with `quorate certs rotate --ca`. The replicas will trust both " +
+				"the current CA and the new CA",
 		}
 	case in.CA.Trust.Trusted == "":
 		return &Refusal{
-			Code: "ca-unknown", Message: "no cluster has the CA key, and quorate cannot determine which CA a majority of replicas " +
-				"trust: " + told,
+			Code: "ca-unknown", Message: "cannot issue certificates: no cluster has the CA key, and it is unclear which CA a majority " +
+				"of replicas trust: " + told,
 			Hint: restore + ". If you have no backup, " + afresh,
 		}
 	case len(without) > 0 && in.Profile.Certificates.TrustedAtStart:

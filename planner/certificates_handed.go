@@ -73,7 +73,8 @@ func (i issuance) restartsToTrust(changed bool) bool {
 func (i issuance) trustDue(s *site) string {
 	switch {
 	case s.unproven():
-		return "run " + s.state.Record.Trust.Unproven + " stopped before verifying that the replicas loaded the trust bundle"
+		return "an earlier run (" + s.state.Record.Trust.Unproven + ") stopped before verifying that the replicas had loaded the " +
+			"trusted CA certificates"
 	case i.awaited:
 		return "new certificates are being issued"
 	case certificates.TrustChanged(i.Topology, s.name, i.answers):
@@ -203,7 +204,7 @@ func shortLived(t *regions.Topology, state regions.ClusterState, all []regions.C
 	if first.Authority != "" {
 		of = "CA " + regions.InLine(first.Authority)
 	}
-	return fmt.Sprintf("the certificates are valid for only %d days (%s expires on %s). With tls.handOn, they must be valid for at "+
-		"least %d days, because you must run quorate to distribute each renewal", int(first.At.Sub(begins).Hours()/24), of,
+	return fmt.Sprintf("the certificates are valid for only %d days (%s expires on %s), but tls.handOn requires at least %d days. "+
+		"Renewed certificates reach the other clusters only when you run quorate", int(first.At.Sub(begins).Hours()/24), of,
 		first.At.UTC().Format(time.DateOnly), int(certificates.LeastHandedOn.Hours()/24))
 }

@@ -78,7 +78,7 @@ func objectChange(cluster string, o regions.ObjectState) *ObjectChange {
 		return nil
 	}
 	if len(o.Shared) > 0 {
-		change.Note = "takes ownership of fields that " + strings.Join(o.Shared, ", ") + " set to the same values"
+		change.Note = "takes ownership of fields that are also managed by " + strings.Join(o.Shared, ", ") + "; their values do not change"
 	}
 	return change
 }

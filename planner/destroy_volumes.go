@@ -56,8 +56,8 @@ func noteRemovedClusters(pic *picture, d *draft) {
 		if len(volumes) > 0 {
 			what = "the cluster had these retained PVs when it was removed: " + strings.Join(volumes, ", ")
 		}
-		d.note(fmt.Sprintf("no data is deleted in removed cluster %s (context %s, namespace %s); %s. Run `quorate volumes` now and save "+
-			"the cleanup commands that it prints. After the destroy, quorate can no longer list this cluster's volumes", c.Name,
-			ShellWord(regions.InLine(c.Context)), c.Namespace, what))
+		d.note(fmt.Sprintf("this destroy deletes no data in cluster %s (context %s, namespace %s), which was removed from the topology; "+
+			"%s. Before you continue, run `quorate volumes` and save the cleanup commands that it prints. After the destroy, quorate "+
+			"can no longer list this cluster's volumes", c.Name, ShellWord(regions.InLine(c.Context)), c.Namespace, what))
 	}
 }

@@ -240,8 +240,8 @@ func refuseDestroyedDisks(pic *picture, d *draft) {
 		ids := slices.DeleteFunc(s.atRisk(), func(id regions.ReplicaID) bool {
 			retained := IsRetainedByMove(s.state, id)
 			if retained {
-				d.note(fmt.Sprintf("an unfinished operation has deleted the PVC of %s. The PV is retained (see `quorate volumes`). If "+
-					"you reinstall, the replica will not mount that PV", id))
+				d.note(fmt.Sprintf("the PVC of %s was deleted by an operation that did not finish. Its PV is retained (see `quorate "+
+					"volumes`), but the replica will not mount that PV if you reinstall", id))
 			}
 			return retained
 		})

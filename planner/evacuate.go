@@ -44,7 +44,7 @@ func (e Evacuation) afterwards(in Input) *Plan {
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
 		d.note("region " + e.Region + " is already evacuated")
 		if run := unverifiedRun(pic); run != "" {
-			d.note("run " + run + " stopped before its final health check; this plan performs that check")
+			d.note("an earlier run (" + run + ") stopped before its final health check; this plan performs that check")
 			d.link(e.leave(pic.home(e.Region)))
 			checkHealth(pic, d, "leave")
 		}

@@ -90,8 +90,8 @@ func keepVersion(pic *picture, d *draft) {
 		step := finalizeStep(pic, "finalize-former", "required before the next upgrade")
 		step.Payload.Version = from
 		if away := pic.away(); len(away) > 0 {
-			d.refuseAway(away, step.ID, "the upgrade from "+record.From+" must be finalized before the next upgrade. It cannot be "+
-				"finalized now, because quorate cannot verify that the replicas in "+enumerate(away)+" are upgraded")
+			d.refuseAway(away, step.ID, "cannot start another upgrade until the upgrade from "+record.From+" is finalized. Finalizing "+
+				"is blocked, because quorate cannot verify that the replicas in "+enumerate(away)+" run the new version")
 		}
 		d.link(step)
 	} else if record == nil && pic.lagsBehind(from) {
@@ -123,14 +123,14 @@ func finalize(pic *picture, d *draft) {
 		step.Summary, step.Payload.Back = "Re-enable automatic upgrade finalization", true
 		d.link(step)
 	case pic.Topology.Spec.Rollout.FinalizeAfterDuration() == 0:
-		d.link(finalizeStep(pic, "finalize", "all replicas run the new version; a rollback is impossible afterwards"))
+		d.link(finalizeStep(pic, "finalize", "all replicas run the new version; a finalized upgrade cannot be rolled back"))
 	case keeps || updates || until.IsZero():
 		d.link(Step{
 			ID: "updated", Kind: KindHook, Summary: "Start the rollback window of " + pic.Topology.Spec.Rollout.FinalizeAfter,
 			Why: "rollout.finalizeAfter", Payload: Payload{Hook: HookUpdated},
 		})
 	case !pic.Now.IsZero() && !pic.Now.Before(until):
-		d.link(finalizeStep(pic, "finalize", "rollout.finalizeAfter has elapsed; a rollback is impossible afterwards"))
+		d.link(finalizeStep(pic, "finalize", "rollout.finalizeAfter has elapsed; a finalized upgrade cannot be rolled back"))
 	default:
 		d.note(fmt.Sprintf("you can roll back to version %s until the upgrade is finalized. The first `quorate apply` after %s "+
 			"finalizes it; `quorate finalize` does so immediately", record.From, until.UTC().Format(time.RFC3339)))

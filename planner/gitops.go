@@ -41,7 +41,8 @@ func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
 	case !scaleInProtected(pic):
 		noteOnce(d, danger+"; "+suspendAdvice(controller))
 	case len(pic.Returns) > 0 || slices.ContainsFunc(pic.pools(), isStatefulSetMissing):
-		d.putOffUntil(step, controller+" manages this StatefulSet, and could terminate replicas while quorate recreates the StatefulSet",
+		d.putOffUntil(step, controller+" manages this StatefulSet. If it reconciles while quorate recreates the StatefulSet, replicas "+
+			"could be terminated",
 			"you have suspended GitOps reconciliation (then run `quorate apply --gitops-suspended`)")
 		return false
 	case !slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Message == danger }):

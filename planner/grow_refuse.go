@@ -85,8 +85,9 @@ const InfeasibleSizeHint = "set a size in the topology that the driver supports 
 
 // InfeasibleSizeAdvice returns the next step after a CSI driver has rejected a size as infeasible.
 func InfeasibleSizeAdvice() string {
-	return "set a size in the topology that the driver supports and run `quorate apply`. If you can fix the driver's error instead, " +
-		"re-run the command after the resizer has retried (up to five minutes). If neither is possible, " + newDisksWay
+	return "set a size in the topology that the driver supports and run `quorate apply`. Alternatively, fix the cause of the storage " +
+		"driver's error, wait up to five minutes for Kubernetes to retry the expansion, and re-run the command. If neither is " +
+		"possible, " + newDisksWay
 }
 
 // rejectedResizeHint returns the next step after the API server has rejected the dry run of a PVC patch.

@@ -135,8 +135,8 @@ func completeInstallation(pic *picture, d *draft) {
 	why := ""
 	if pic.Profile.Hooks.Init != nil {
 		why = "replicas become ready only after the database is initialised"
-		initialise(pic, d, "Initialise the database", "runs once, when all pods are running and have DNS records; no cluster has "+
-			"recorded a database")
+		initialise(pic, d, "Initialise the database", "runs once, when all pods are running and have DNS records; no state ConfigMap "+
+			"shows an existing database")
 	}
 	d.link(Step{
 		ID: "ready", Kind: KindWait, Summary: "Wait for all replicas to become ready", Why: why,
@@ -147,7 +147,7 @@ func completeInstallation(pic *picture, d *draft) {
 	installVoters(pic, d)
 	checkHealth(pic, d, "")
 	if pic.Profile.Hooks.Init == nil && !hasDatabaseID(pic) {
-		recordID(pic, d, "the new database is healthy, and no cluster has recorded its ID")
+		recordID(pic, d, "the new database is healthy, but its ID is not in any state ConfigMap yet")
 	}
 }
 

@@ -176,7 +176,7 @@ var kinds = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindGiveUp, needs: []need{needsTarget}, AsTheyWere: true, Named: true, News: regions.ChangeReplaced,
-		Final: "the old volume is retained, but cannot rejoin the database",
+		Final: "the old volume is retained, but a replica cannot use it to rejoin the database",
 	},
 	{
 		Kind: KindDisk, needs: []need{needsPool, needsTarget}, Replicas: Restarts, AsTheyWere: true, Named: true, KeepsDisks: true,

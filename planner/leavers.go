@@ -138,8 +138,8 @@ func refuseLeavers(pic *picture, d *draft) {
 func refuseUnknownClusters(pic *picture, d *draft) {
 	dropped := regions.Dropped(pic.wide, pic.answers)
 	for _, name := range slices.Sorted(maps.Keys(dropped)) {
-		hint := "the state ConfigMaps disagree on this cluster's context or namespace. Add the cluster back to the topology and run " +
-			"`quorate apply`. Then remove the cluster again"
+		hint := "the state ConfigMaps record different contexts or namespaces for this cluster. To correct them, add the cluster back " +
+			"to the topology and run `quorate apply`. When that run has finished, remove the cluster again"
 		if i := slices.IndexFunc(pic.answers, func(s regions.ClusterState) bool { return s.UID != "" && s.UID == dropped[name] }); i >= 0 {
 			hint = fmt.Sprintf("the topology now calls this cluster \"%s\". Rename it back to \"%s\", because the replicas' DNS names "+
 				"contain the cluster name", pic.answers[i].Cluster, name)

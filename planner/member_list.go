@@ -120,8 +120,9 @@ func refuseOtherFounders(pic *picture, d *draft) {
 		return
 	}
 	if !pic.founds() {
-		d.note("existing volumes may contain a database, so the replicas start from those volumes and no new database is bootstrapped. " +
-			"If the volumes are empty, run `quorate destroy --delete-data " + d.plan.Deployment + "` and install again")
+		d.note("no new database is bootstrapped, because the existing volumes may already contain one. The replicas start from those " +
+			"volumes. If you know that the volumes are empty, run `quorate destroy --delete-data " + d.plan.Deployment + "` and install " +
+			"again")
 		return
 	}
 	wanted := slices.SortedFunc(slices.Values(pic.wanted()), regions.ReplicaID.Compare)
@@ -151,9 +152,9 @@ func (p *pool) readsList(deployment string) bool {
 // offerDynamic offers that line if the plan restarts every replica anyway, and warns if the deployment has had it.
 func offerDynamic(pic *picture, d *draft) {
 	if pic.Topology.DeclaresMembers() && slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.readsList(d.plan.Deployment) }) {
-		d.note("the deployment runs with " + dynamicLine + ", but this plan reverts to static membership. Replicas with empty volumes " +
-			"could then bootstrap a second database. To keep dynamic membership, add " + dynamicLine + " under spec and run `quorate " +
-			"apply`")
+		d.note("this plan switches the database from " + dynamicLine + " back to a static member list. With a static list, replicas " +
+			"with empty volumes could bootstrap a second database. To keep dynamic membership, add " + dynamicLine + " under spec and " +
+			"run `quorate apply`")
 		return
 	}
 	if pic.Topology.DeclaresMembers() && pic.Topology.Spec.Base == "" && !pic.GoesBack && len(d.plan.Refusals) == 0 &&

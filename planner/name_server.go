@@ -41,8 +41,8 @@ func giveCredentials(pic *picture, d *draft) []string {
 	var states []regions.ClusterState // of empty clusters too, if the plan is offline
 	for _, s := range pic.sites {
 		if s.absent == Silent {
-			d.note(fmt.Sprintf("cluster %s is unreachable: cannot check the tokens that its DNS server uses, or the tokens that other "+
-				"DNS servers use to watch it", s.name))
+			d.note(fmt.Sprintf("cluster %s is unreachable, so quorate cannot check the ServiceAccount tokens of its DNS server, or the "+
+				"tokens that give other DNS servers access to this cluster", s.name))
 		}
 		if s.away() {
 			continue

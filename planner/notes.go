@@ -37,11 +37,11 @@ func noteReleased(d *draft, s *site) {
 		switch {
 		case !p.released():
 		case p.leftAlone:
-			d.note(fmt.Sprintf("%s: the partition of StatefulSet %s is released, so Kubernetes restarts its pods whenever the pod "+
-				"template changes. To pin the partition again: quorate release --undo %s", s.name, p.name, s.name))
+			d.note(fmt.Sprintf("%s: the rolling-update partition of StatefulSet %s is released, so Kubernetes restarts its pods "+
+				"whenever the pod template changes. To pin the partition again: quorate release --undo %s", s.name, p.name, s.name))
 		default:
-			d.note(fmt.Sprintf("%s: the partition of StatefulSet %s was released, but this plan changes the StatefulSet: quorate pins "+
-				"the partition again and leaves it pinned", s.name, p.name))
+			d.note(fmt.Sprintf("%s: the rolling-update partition of StatefulSet %s was released. Because this plan changes the "+
+				"StatefulSet, quorate pins the partition again and leaves it pinned", s.name, p.name))
 		}
 	}
 }

@@ -66,12 +66,12 @@ func awaitNodes(pic *picture, d *draft) {
 		for _, lacked := range d.plan.lackedNodes(step, pic.answers) {
 			switch {
 			case pic.ExpectNodes:
-				d.note(fmt.Sprintf("because of --expect-nodes, step \"%s\" does not wait for %s", step.Summary, lacked))
+				d.note(fmt.Sprintf("step \"%s\" does not wait for %s, because you passed --expect-nodes", step.Summary, lacked))
 			case step.Traits().Calm:
 				d.refuse(Refusal{
 					Code: "no-node", Step: step.ID, Hint: expectNodes,
-					Message: fmt.Sprintf("a drill can start only if the pods that it stops can be rescheduled. Step \"%s\" would have "+
-						"to wait for %s", step.Summary, lacked),
+					Message: fmt.Sprintf("the drill cannot start, because the pods that it stops might not be rescheduled. Step \"%s\" "+
+						"would have to wait for %s", step.Summary, lacked),
 				})
 			default:
 				waits = true

@@ -91,13 +91,13 @@ func noteRules(pic *picture, d *draft) {
 	}
 	if stuck := unplaceable(pic); len(stuck) > 0 {
 		d.note("the database cannot tolerate the loss of a region, because " + strings.Join(stuck,
-			"; ") + ". This run does not wait for data to rebalance. Change the replication settings in the database, or the number of " +
-			"replicas")
+			"; ") + ". This run therefore does not wait for data to rebalance. To tolerate the loss of a region, change the database's " +
+			"replication settings or the number of replicas")
 	}
 	for _, rule := range pic.Replication {
 		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !isRaised(pic, rule) {
-			d.note(fmt.Sprintf("%s has its own replication setting of %s, which differs from survive.voters (%d). quorate does not "+
-				"change that setting", regions.InLine(rule.Of), count(rule.Voters, "voter"), want))
+			d.note(fmt.Sprintf("%s is configured in the database with %s, but survive.voters is %d. quorate does not change that "+
+				"database setting", regions.InLine(rule.Of), count(rule.Voters, "voter"), want))
 		}
 	}
 	if pic.Placing == nil && PlacementAsks(pic.Input) != nil {

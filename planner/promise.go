@@ -110,8 +110,8 @@ func (d *draft) keepsPromise(s Step) bool {
 	reason := BreaksPromise(*s.Exposure, d.plan.PromisedMeanwhile())
 	switch {
 	case unknown && silent != "":
-		d.putOff(s, "cannot determine whether the database stays available during this step, because the replicas in "+silent+
-			" count as down")
+		d.putOff(s, "cannot determine whether the database stays available during this step. The state of the replicas in "+silent+
+			" is unknown, so they count as down")
 		return false
 	case unknown, reason == "":
 		return true
@@ -155,9 +155,9 @@ func (d *draft) weakestText() string {
 	case weakest.Placing != nil:
 		return " (the database has " + weakest.Of + ")"
 	case weakest.OneRegion:
-		return fmt.Sprintf(" (the database keeps all %d voters of %s in one region)", weakest.Voters, weakest.Of)
+		return fmt.Sprintf(". The database keeps all %d voters of %s in one region", weakest.Voters, weakest.Of)
 	}
-	return fmt.Sprintf(" (the database has %d voters of %s, and survive.voters is %d)", weakest.Voters, weakest.Of, d.members.Layout.Voters)
+	return fmt.Sprintf(". The database has %d voters of %s, but survive.voters is %d", weakest.Voters, weakest.Of, d.members.Layout.Voters)
 }
 
 // notePromise notes if the promise is not kept even with every replica up.

@@ -175,7 +175,7 @@ func (in Input) setAside(o Observation) Observation {
 		refusal := in.notRecorded(c, o.State, recorded, where, in.everybody())
 		reason = refusal.Message + "; " + refusal.Hint
 	} else if !o.State.NamespaceExists {
-		reason = "the region is evacuated, and the namespace no longer exists"
+		reason = "the region is evacuated, and the database's namespace no longer exists in this cluster"
 	}
 	if reason == "" {
 		return o

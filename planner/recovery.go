@@ -40,11 +40,11 @@ func (c Corruption) Advice() string {
 	commands := "`" + strings.Join(c.Commands, "`, then `") + "`"
 	switch {
 	case c.NeedsRestore:
-		return "recover the members that are down, then compare the members' data hashes with " + commands + ". If a majority of all " +
-			"voting members do not report the same hash, restore from a backup"
+		return "recover the members that are down, then compare the members' data hashes with " + commands + ". A majority of all " +
+			"voting members must report the same hash. If they do not, restore from a backup"
 	case c.Needs != "":
-		return "add `" + c.Needs + "` to the topology, then run " + commands + ". Expect `quorate apply` to update the pod templates " +
-			"and then fail at the removed member. After that failure, continue with the next command"
+		return "add `" + c.Needs + "` to the topology, then run " + commands + ". `quorate apply` will update the pod templates and " +
+			"fail when it reaches the removed member. That failure is expected: continue with the next command"
 	}
 	return commands
 }

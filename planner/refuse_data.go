@@ -99,7 +99,8 @@ func noteHistory(pic *picture, d *draft, s *site) {
 			d.note(fmt.Sprintf("%s: the installation did not finish: %s of StatefulSet %s never started. The missing replicas count as "+
 				"down and are started first", name, replicaCount(p.members-p.created), p.name))
 		case FindSet(s.state, p.name) == nil:
-			d.note(fmt.Sprintf("%s, but PVCs exist for %s: these replicas count as down", s.missingSet(p.name), replicaCount(p.members)))
+			d.note(fmt.Sprintf("%s, but PVCs exist for %s. Each replica that has a PVC counts as down", s.missingSet(p.name),
+				replicaCount(p.members)))
 		default:
 			d.note(fmt.Sprintf("%s: StatefulSet %s has %s, but PVCs exist for %d. The StatefulSet was scaled down outside quorate%s. "+
 				"The missing replicas count as down", name, p.name, replicaCount(p.live.Replicas), p.members, scaledByText(*p.live)))
@@ -142,8 +143,8 @@ func refuseUnfinishedInit(pic *picture, d *draft, p *pool) bool {
 	}
 	d.refuse(Refusal{
 		Code: "init-unfinished", Cluster: s.name,
-		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s. Run %q may have finished initialising the database "+
-			"in %s, so the volumes may hold data", s.name, p.name, run, replica),
+		Message: fmt.Sprintf("%s: cannot change the pod template of StatefulSet %s, because its volumes may hold data. An earlier run "+
+			"(%q) may have finished initialising the database in %s", s.name, p.name, run, replica),
 		Hint: fmt.Sprintf("restore the previous pod template and run `quorate apply` to finish the initialisation. Then change the "+
 			"template. If the log of %s proves that nothing was initialised, you can instead edit ConfigMap %s in every cluster: remove "+
 			"the fields \"intentRun\" and \"intentReplica\" from database.json", replica, regions.RecordName(d.plan.Deployment)),

@@ -33,8 +33,8 @@ func refuseChangedMembers(pic *picture, d *draft) {
 				Code: codeMembersChanged, Cluster: s.name,
 				Message: fmt.Sprintf("%s: the replicas of %s were started with a static member list (%s), but the topology changes that "+
 					"list (%s)", s.name, p.name, strings.TrimSuffix(pic.Profile.Members.ListedIn, "="), changedList(added, removed)),
-				Hint: "restore the previous clusters, replica counts and DNS zone. To add or remove members, " +
-					howToDynamic(pic.Topology) + " (this restarts every replica once)",
+				Hint: "restore the previous clusters, replica counts and DNS zone in the topology. To be able to add or remove " +
+					"members, " + howToDynamic(pic.Topology) + ". That change restarts every replica once",
 			})
 			return // the list is the same in every cluster
 		}

@@ -129,7 +129,8 @@ func (e fieldError) covers(path string) bool {
 func immutableHint(c regions.Cluster, ref regions.ObjectRef) string {
 	switch {
 	case ref.Is("StatefulSet"):
-		return "restore the previous value; after installation, only the volume size and StorageClass can be changed"
+		return "restore the previous value. After installation, the only volume settings that you can change are the size and the " +
+			"StorageClass"
 	case ref.Is("Job"):
 		return jobHint
 	case hasData(ref):

@@ -16,14 +16,14 @@ func refuseHalfRenamed(pic *picture, d *draft) {
 	switch {
 	case len(left) == 0 || !grows(pic) || len(d.plan.Refusals) > 0:
 	case pic.incomplete():
-		d.refuseAway(pic.away(), "", "new replicas can join only after all running replicas use their names in the DNS zone, but "+
-			d.plan.whyAway())
+		d.refuseAway(pic.away(), "", "new replicas cannot join until every running replica has been restarted with its hostname in the "+
+			"DNS zone. That is not possible now, because "+d.plan.whyAway())
 	default:
 		d.refuse(Refusal{
 			Code: "not-spread", Cluster: left[0].Cluster,
-			Message: "no new replica can join until " + joinIDs(left) + " can be restarted with a hostname in the DNS zone. That " +
-				"restart is not possible now",
-			Hint: "resolve the cause of the deferred steps, then re-run the command",
+			Message: "no new replica can join yet. First, " + joinIDs(left) + " must be restarted with a hostname in the DNS zone, and " +
+				"that restart is not possible now",
+			Hint: "fix the problem that caused steps to be deferred, then re-run the command",
 		})
 	}
 }

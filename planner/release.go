@@ -38,7 +38,7 @@ func handBack(pic *picture, d *draft, p *pool) {
 		})
 		return
 	case p.released():
-		d.note(fmt.Sprintf("%s: the partition of StatefulSet %s is already released", name, p.name))
+		d.note(fmt.Sprintf("%s: the rolling-update partition of StatefulSet %s is already released", name, p.name))
 		return
 	case p.atRisk():
 		ids := s.atRisk()
@@ -50,8 +50,8 @@ func handBack(pic *picture, d *draft, p *pool) {
 	case pending(p) != "":
 		d.refuse(Refusal{
 			Code: "update-pending", Cluster: name,
-			Message: fmt.Sprintf("%s: %s. Releasing the partition would restart pods immediately, even if other replicas are down",
-				name, pending(p)),
+			Message: fmt.Sprintf("%s: %s. Releasing the rolling-update partition would restart pods immediately, even if other replicas "+
+				"are down", name, pending(p)),
 			Hint: "finish the update first: quorate apply",
 		})
 		return
@@ -94,7 +94,7 @@ func holdAgain(_ *picture, d *draft, p *pool) {
 	}
 	s, held := p.site, p.live.Replicas
 	if slices.Contains(p.live.PartitionManagers, RolloutManager) && p.live.Partition >= held {
-		d.note(fmt.Sprintf("%s: the partition of StatefulSet %s is already pinned", s.name, p.name))
+		d.note(fmt.Sprintf("%s: the rolling-update partition of StatefulSet %s is already pinned", s.name, p.name))
 		return
 	}
 	d.link(Step{

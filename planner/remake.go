@@ -28,7 +28,7 @@ func remake(pic *picture, d *draft) {
 			continue
 		}
 		if id, stuck := stuckTerminating(d, p); stuck {
-			d.putOffUntil(step, "a new StatefulSet cannot adopt a terminating pod",
+			d.putOffUntil(step, "the StatefulSet must be recreated, and the new StatefulSet cannot adopt a pod that is terminating",
 				"pod "+id.String()+" has terminated (its node must recover or be deleted)")
 			continue
 		}

@@ -18,7 +18,8 @@ func removesMember(s Step) bool { return s.Traits().Replicas == Regroups && s.Tr
 // noteRemovalEffects adds notes on how a removal interacts with a pause and with node maintenance.
 func noteRemovalEffects(pic *picture, d *draft) {
 	if by := regions.Paused(pic.answers); by != nil && slices.ContainsFunc(d.plan.Steps, Step.StopsOnPause) {
-		d.note(regions.OneLine(by.Reason()) + ". Run `quorate resume` first, or this run will exit before it removes or replaces a member")
+		d.note(regions.OneLine(by.Reason()) + ". Run `quorate resume` first. Otherwise, this run will stop before it removes or " +
+			"replaces a member")
 	}
 	if movesData(pic) && slices.ContainsFunc(d.plan.Steps, removesMember) {
 		d.note("pod evictions are blocked until the data has moved, which can take hours. Suspend managed node upgrades until this run " +

@@ -31,8 +31,8 @@ func repair(pic *picture, d *draft) {
 	}
 	checkHealth(pic, d, "before")
 	if unverified != "" && (repaired > 0 || canCheck(pic)) {
-		d.note("run " + unverified + " stopped before its final health check; this plan performs that check before restarting any " +
-			"healthy replica")
+		d.note("an earlier run (" + unverified + ") stopped before its final health check; this plan performs that check before " +
+			"restarting any healthy replica")
 	}
 	if repaired > 0 || unverified != "" {
 		soak(d, "before", soakTime(pic, updatedBefore(pic, unverified)+due.updatedByRepair()-1))
@@ -95,7 +95,7 @@ func repairReplica(d *draft, r stuckReplica) {
 		d.lowered[p] = true
 		d.link(Step{
 			ID: id.Cluster + "/lower/" + id.Pod(), Kind: KindPartition, Cluster: id.Cluster, Region: p.site.region,
-			Summary: "Lower the partition so that " + id.String() + " gets the new pod template",
+			Summary: "Lower the rolling-update partition so that " + id.String() + " gets the new pod template",
 			Why:     "the replica is down, and all replicas with higher ordinals are already updated",
 			Payload: Payload{Pool: p.name, Partition: &partition},
 		})

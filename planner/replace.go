@@ -53,7 +53,7 @@ func (r replacement) plan(d *draft) {
 	if r.earlier != nil && r.earlier.Ended {
 		if !r.among {
 			d.note(r.id().String() + " was already replaced, so this run only verifies the replacement. To replace the replica again, " +
-				"re-run the command afterwards")
+				"re-run the command after this run has finished")
 		}
 		d.link(r.step(KindWait, "back", "Wait for "+r.id().String()+" to become ready", ConditionReady))
 		r.check(d)
@@ -194,8 +194,8 @@ func (r replacement) renew(d *draft) {
 	}
 	d.recovered(r.id())
 	if !r.Profile.Members.CanRemove() {
-		d.note("quorate cannot decommission members of this database. If the database still lists the old member afterwards, remove " +
-			"that member manually")
+		d.note("quorate cannot decommission members of this database. If the database still lists the old member after the replacement, " +
+			"remove that member manually")
 		return
 	}
 	step := r.removeStep()
@@ -208,8 +208,8 @@ func (r replacement) renew(d *draft) {
 func (r replacement) check(d *draft) {
 	d.recovered(r.id())
 	if down := (calm{}).down(r.picture, d); len(down) > 0 {
-		d.note("the database will still be degraded afterwards, because other replicas are down: " + enumerate(down) + "; see `quorate " +
-			"status`")
+		d.note("the database will still be degraded after this run, because other replicas are down: " + enumerate(down) +
+			"; see `quorate status`")
 		return
 	}
 	if r.awaitWhole(d, "replaced") {

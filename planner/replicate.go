@@ -18,7 +18,7 @@ func installVoters(pic *picture, d *draft) {
 func votersStep(want, now int) Step {
 	return Step{
 		ID: "replication", Kind: KindHook, Summary: fmt.Sprintf("Set replication factor to %d", want),
-		Why:     fmt.Sprintf("the survival goal assumes %d voters, but the database has %d", want, now),
+		Why:     fmt.Sprintf("the survival goal needs %d voters, but the database is configured with %d", want, now),
 		Payload: Payload{Hook: HookReplication, Voters: want},
 	}
 }

@@ -189,7 +189,7 @@ func (now *round) mend(pic *picture, d *draft) {
 	}
 	checkHealth(pic, d, "before")
 	if unverified != "" {
-		d.note("run " + unverified + " stopped before its final health check; this plan performs that check first")
+		d.note("an earlier run (" + unverified + ") stopped before its final health check; this plan performs that check first")
 	}
 	if mended+waited > 0 || unverified != "" {
 		soak(d, "before", soakTime(pic, now.done-1))

@@ -143,6 +143,6 @@ func ReturnsChanged(state regions.ClusterState, id regions.ReplicaID) string {
 	if revision == pod.Revision {
 		return ""
 	}
-	return fmt.Sprintf("an update of StatefulSet %s is in progress: %s runs revision %s, but would restart with revision %s", set.Name,
-		id, pod.Revision, revision)
+	return fmt.Sprintf("an update of StatefulSet %s is in progress, so restarting %s would also change its pod template from revision "+
+		"%s to revision %s", set.Name, id, pod.Revision, revision)
 }

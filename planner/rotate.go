@@ -41,7 +41,8 @@ func RefuseRotation(in Input, rotation Rotation) *Plan {
 	case lost:
 		message, hint = plan.againstReplacement()
 	case rotation == RotateCertificates && in.CA.Replaces > 0 && in.CA.Replaces == highest:
-		message = "the key of the current CA is lost, so new certificates would come from the new CA, which clients may not trust yet"
+		message = "the private key of the current CA is lost. New certificates would have to be issued by the new CA, which clients may " +
+			"not trust yet"
 		hint = "issue a new certificate to every client, then run `quorate certs rotate --finish`, which also renews the replicas' " +
 			"certificates"
 	}

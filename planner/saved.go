@@ -183,7 +183,7 @@ func DecodeSaved(data []byte) (*Saved, error) {
 		if _, shape := errors.AsType[*json.UnmarshalTypeError](err); shape {
 			return nil, fmt.Errorf("%w: unexpected JSON structure", ErrNotSaved)
 		}
-		return nil, fmt.Errorf("%w: %w", ErrNotSaved, err)
+		return nil, fmt.Errorf("%w: the file is not JSON, or is truncated", ErrNotSaved)
 	}
 	if s.Deployment == nil || s.FormatVersion == "" {
 		return nil, fmt.Errorf("%w: the deployment or format version is missing", ErrNotSaved)

@@ -83,8 +83,8 @@ func requireRemovalApproval(pic *picture, d *draft) {
 		return isApprovedInMajority(pic, removal, cluster)
 	})
 	if len(needed) < len(removal.AffectedClusters()) {
-		d.note("this removal was already approved for an earlier run that did not finish, so --allow-removal is not needed again. To " +
-			"withdraw the approval, apply a topology that keeps these replicas")
+		d.note("--allow-removal is not needed, because you approved this removal for an earlier run that did not finish. To withdraw " +
+			"the approval, apply a topology that keeps these replicas")
 	}
 	missing := slices.DeleteFunc(slices.Clone(needed), func(cluster string) bool { return slices.Contains(pic.AllowRemoval, cluster) })
 	switch {

@@ -123,7 +123,7 @@ func putOffWhileSilent(pic *picture, d *draft, s Step) bool {
 	if len(pic.away()) == 0 {
 		return false
 	}
-	d.putOff(s, "this step affects all clusters, so it is deferred until "+d.plan.Until())
+	d.putOff(s, "this step needs all clusters, so it is deferred until "+d.plan.Until())
 	return true
 }
 

@@ -81,8 +81,8 @@ func refuseUnspread(pic *picture, d *draft) {
 		if why := unspread(pic, p); why != "" {
 			d.refuse(Refusal{
 				Code: "not-spread", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s %s", p.site.name, p.name, why),
-				Hint: "run `quorate adopt --into` to generate a component that changes the container command, and list it under " +
-					"spec.components",
+				Hint: "run `quorate adopt --into` to generate a kustomize component that changes the container command. List that " +
+					"component under spec.components in the topology",
 			})
 			return
 		}
@@ -100,7 +100,8 @@ func unspread(pic *picture, p *pool) string {
 		return "has no container command that quorate recognises as starting " + pic.Profile.Running.Title
 	}
 	if left := start.Unspread(); len(left) > 0 {
-		return "still sets " + strings.Join(left, ", ") + ", which quorate must manage for a multi-region expansion"
+		return "still sets " + strings.Join(left, ", ") + ". To expand the database to more regions, quorate must control these " +
+			"settings itself"
 	}
 	want := Host(pic.Topology, p.id(0))
 	if a := advertisedBy(pic.Topology, c, podTemplate(set), pods.Service)(p.id(0)).addresses; len(a) != 1 || a[0].Host != want {
@@ -155,7 +156,8 @@ func noteTheWay(pic *picture, d *draft) {
 	switch {
 	case len(toRename(pic)) == 0 || pic.Topology.Secure():
 	case pic.Profile.Certificates.Optional:
-		d.note("TLS is disabled, so traffic between regions is unencrypted; you can enable TLS afterwards in separate runs")
+		d.note("TLS is disabled, so traffic between regions is unencrypted; you can enable TLS in separate runs after the multi-region " +
+			"expansion")
 	default:
 		d.note("TLS is disabled, so traffic between regions is unencrypted; TLS cannot be enabled later without migrating the data to a " +
 			"new database")
@@ -196,8 +198,8 @@ func copiesText(pic *picture, added int) string {
 	text := fmt.Sprintf("each new replica (%d in total) receives a full copy of the data across regions", added)
 	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
 		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())
-		text = fmt.Sprintf("about %.1f times the database's data size is copied between regions to fill %s",
-			float64(voters*added)/float64(all), count(added, "new replica"))
+		text = fmt.Sprintf("filling %s copies about %.1f times the database's data size between regions", count(added, "new replica"),
+			float64(voters*added)/float64(all))
 	}
 	return text
 }

@@ -82,7 +82,7 @@ func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate)
 			"is valid for " + host
 	case r.start.Given(how.Cert) != "":
 	case r.checksAddress() && !slices.Contains(leaf.DNSNames, host):
-		return "matches " + host + " only by a wildcard, which members in other clusters reject"
+		return "matches " + host + " only through a wildcard name, and members in other clusters reject wildcard matches"
 	case !allows(how.Users, func(user string) bool { return user == leaf.Subject.CommonName }):
 		return "has a common name that is not listed in " + how.Users
 	case !allows(how.Names, func(name string) bool { return leaf.VerifyHostname(name) == nil }):
@@ -110,9 +110,9 @@ func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
 			hosts = append(hosts, Host(r.t, replica.ID))
 		}
 	}
-	return fmt.Sprintf("%s, and the peer certificate for %s. A wildcard peer certificate works only with %s=true, which accepts a "+
-		"certificate from any address", text, strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "),
-		r.start.Known.Running.TLS.Callers.AnyAddress[0])
+	return fmt.Sprintf("%s, and the peer certificate for %s. A peer certificate with a wildcard name requires %s=true. With that "+
+		"setting, members do not check which address a peer connects from", text,
+		strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "), r.start.Known.Running.TLS.Callers.AnyAddress[0])
 }
 
 // rulesIn returns those of a cluster's overlay.

@@ -40,12 +40,12 @@ func checkCertificateRotators(pic *picture, d *draft) {
 			continue
 		}
 		message := fmt.Sprintf("%s: CronJob %s %s", s.name, strings.Join(names, ", "), startup.RotatorRisk)
-		hint := fmt.Sprintf("kubectl --context %s -n %s delete cronjob %s; %s", ShellWord(s.cluster.Context), s.cluster.Namespace,
-			strings.Join(names, " "), startup.RotatorFollowUp)
+		hint := fmt.Sprintf("run `kubectl --context %s -n %s delete cronjob %s`. %s", ShellWord(s.cluster.Context), s.cluster.Namespace,
+			strings.Join(names, " "), startup.RotatorNextSteps)
 		if pic.spreading {
 			d.refuse(Refusal{Code: "certificate-rotator", Cluster: s.name, Message: message, Hint: hint})
 		} else {
-			d.note(message + ". To prevent that: " + hint)
+			d.note(message + ". To prevent that, " + hint)
 		}
 	}
 }

@@ -149,8 +149,8 @@ func newCertificatesText(pic *picture, s *site) string {
 	if rules, found := rulesIn(pic, s); found {
 		return ". Issue the certificates from the same CAs: " + rules.needs(s.name, nil)
 	}
-	return ". The certificate of these replicas must come from the same CA as the others, and also be valid for " +
-		strings.Join(wildcards(pic.Topology, s.name), " ")
+	return ". The certificate for these replicas must be issued by the same CA as the other replicas' certificates. It must also be " +
+		"valid for " + strings.Join(wildcards(pic.Topology, s.name), " ")
 }
 
 // wildcards returns names that cover all that the zone has for the replicas of these clusters.

@@ -70,7 +70,7 @@ func movedObjects(cluster string, before, after []RenderedDigest) []Moved {
 		case !known:
 			moved(o.Object, "was added to the overlay")
 		case digest != o.Digest:
-			moved(o.Object, "has changed in the overlay (the topology or your manifests changed)")
+			moved(o.Object, "is now rendered differently, because the topology or your manifests changed")
 		}
 	}
 	for _, o := range before {
@@ -144,7 +144,8 @@ func (s *Saved) movedSite(now *site) []Moved {
 				was.UID, now.state.UID),
 		}}
 	case now.emptied && !was.Emptied && s.Basis.Offline: // if the plan was made online, the StatefulSets identify the cluster
-		return []Moved{{"cluster", name, "the cluster is empty, but the other clusters' state ConfigMaps show that it had replicas"}}
+		return []Moved{{"cluster", name, "the cluster has no replicas now, but the other clusters' state ConfigMaps show that it had " +
+			"replicas before"}}
 	}
 	var out []Moved
 	for _, p := range now.pools {

@@ -204,8 +204,9 @@ func refuseTakeUp(_ *picture, d *draft, s *site) {
 		if problems := unfit(pods, s.desiredSet(p.name)); len(problems) > 0 {
 			d.refuse(Refusal{
 				Code: "unfit-pods", Cluster: s.name,
-				Message: s.missingSet(p.name) + ", and a new StatefulSet could not adopt the orphaned pods: " + strings.Join(problems,
-					"; "),
+				Message: s.missingSet(p.name) + ". Its pods still exist, but a recreated StatefulSet could not adopt them: " +
+					strings.Join(problems,
+						"; "),
 				Hint: labelsBack(s, pods, s.desiredSet(p.name)) + "change the topology or your manifests so that the StatefulSet " +
 					"matches the labels and volumes of these pods",
 			})

@@ -136,8 +136,8 @@ func noteMisfits(pic *picture, d *draft, s *site) {
 
 func noteDenied(pic *picture, d *draft, s *site) {
 	if small := s.volumes(regions.TooSmall); len(small) > 0 && pic.Offers[s.name].Denied {
-		d.note(fmt.Sprintf("%s: %s smaller than the topology specifies, and you lack permission to check whether expansion is possible; "+
-			"see `quorate rbac --mode resize`", s.name, claimsAre(small)))
+		d.note(fmt.Sprintf("%s: %s smaller than the topology specifies. You lack the RBAC permissions to check whether expansion is "+
+			"possible. To list the permissions, run `quorate rbac --mode resize`", s.name, claimsAre(small)))
 	}
 }
 

@@ -213,7 +213,8 @@ func forget(pic *picture, d *draft, l leaver) {
 	case l.lost:
 		d.note(lostText(pic, l))
 	case l.Untouched != "" && pic.initialised && !pic.canMove():
-		d.note(l.Name + ": " + l.Untouched + ". If the database still has members there, remove them with the database's own tools")
+		d.note(l.Name + ": " + l.Untouched + ". If the database still has members in that cluster, remove them with the database's own " +
+			"tools")
 	}
 }
 

@@ -26,8 +26,8 @@ func settingCodes() []CodeDoc {
 		{codeInvalidStorageClass, SeverityError, "storage.className is not a valid StorageClass name"},
 		{codeInvalidQuantity, SeverityError, "a value is not a positive Kubernetes quantity, or has an implausible unit, such as 512m " +
 			"(half a byte) of memory"},
-		{CodeFractionalSize, SeverityWarning, "a volume size or dataQuota works out to a fractional number of bytes, as 1.6Ti does. A " +
-			"plan that sets such a value is refused"},
+		{CodeFractionalSize, SeverityWarning, "a volume size or dataQuota is not a whole number of bytes (for example, 1.6Ti). quorate " +
+			"refuses a plan that sets such a value"},
 		{codeQuotaOverVolume, SeverityError, "dataQuota is larger than the volume size in at least one cluster"},
 		{codeQuotaFillsVolume, SeverityWarning, "the volumes are too small to hold both dataQuota and the database's other files"},
 		{codeLargeQuota, SeverityWarning, "dataQuota is larger than the maximum that the database vendor recommends"},

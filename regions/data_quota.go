@@ -76,8 +76,7 @@ func (c workloadCheck) quotaFits(rules profiles.DataQuota) {
 		c.errorf(dataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s exceeds the volume size in cluster %s (%s)", written,
 			shorten(where), size)
 	case quota > (Bytes(size)-Bytes(rules.Beside))/rules.Copies:
-		c.warnf(dataQuotaPath, codeQuotaFillsVolume, hint, "dataQuota %s leaves too little free space on the %s volumes in cluster %s. "+
-			"Each volume needs space for %d copies of the data at peak, plus %s of other files", written, size, shorten(where),
-			rules.Copies, rules.Beside)
+		c.warnf(dataQuotaPath, codeQuotaFillsVolume, hint, "dataQuota %s is too large for the %s volumes in cluster %s. At peak, each "+
+			"volume must hold %d copies of the data, plus %s of other files", written, size, shorten(where), rules.Copies, rules.Beside)
 	}
 }

@@ -92,7 +92,8 @@ func LostDisk(state ClusterState, id ReplicaID) string {
 		case c.Lost():
 			return "the PV of PVC " + InLine(c.Name) + " is lost"
 		case c.NodeGone != "":
-			return "the PV of PVC " + InLine(c.Name) + " is pinned to node " + InLine(c.NodeGone) + ", which no longer exists"
+			return "PVC " + InLine(c.Name) + " is bound to a PV that can only be used on node " + InLine(c.NodeGone) + ", and that node " +
+				"no longer exists"
 		}
 	}
 	return ""

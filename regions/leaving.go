@@ -140,8 +140,8 @@ func (l Leaver) Disowns(state ClusterState) string {
 			return ""
 		}
 	}
-	return fmt.Sprintf("namespace %s has no state ConfigMap for this database, so quorate cannot confirm that it owns the objects in "+
-		"the namespace", InLine(l.Cluster.Namespace))
+	return fmt.Sprintf("namespace %s has no state ConfigMap for this database, so quorate cannot confirm that the objects in the "+
+		"namespace belong to this database", InLine(l.Cluster.Namespace))
 }
 
 // Widened returns the topology with these clusters in it, after the others of their regions.

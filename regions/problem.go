@@ -29,14 +29,14 @@ type Problem struct {
 // String returns one line: place, code, message, hint.
 func (p Problem) String() string {
 	s := p.Code + ": " + p.Message
-	if p.Path != "" {
+	if p.Path != "" && !strings.HasPrefix(p.Message, p.Path+" ") && !strings.HasPrefix(p.Message, p.Path+":") {
 		s = p.Path + ": " + s
 	}
 	if p.Line > 0 {
 		s = fmt.Sprintf("line %d: %s", p.Line, s)
 	}
 	if p.Hint != "" {
-		s += " (" + p.Hint + ")"
+		s = strings.TrimSuffix(s, ".") + ". Hint: " + p.Hint
 	}
 	return OneLine(s)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
+const cronFields = "the fields are minute (0-59), hour (0-23), day (1-31), month (1-12) and weekday (0-6)"
+
 // CheckTimetable reads the schedule of a CronJob with the library that Kubernetes uses. It does not know @reboot, and Sunday is 0.
 func CheckTimetable(when string) error {
 	fields := strings.Fields(when)
@@ -16,17 +18,20 @@ func CheckTimetable(when string) error {
 	case len(fields) == 0:
 		return errors.New("the cron schedule is missing: specify minute, hour, day, month and weekday, such as '0 9 * * 1'")
 	case strings.Contains(when, "TZ"):
-		return fmt.Errorf("cron schedule %q includes a time zone, which Kubernetes rejects: set the time zone separately (--time-zone, "+
-			"spec.timeZone)", when)
+		return fmt.Errorf("cron schedule %q includes a time zone, which Kubernetes rejects. Remove it from the schedule, and use "+
+			"--time-zone or spec.timeZone instead", when)
 	case len(fields) != 5 && !strings.HasPrefix(when, "@"):
 		return fmt.Errorf("cron schedule %q has %d fields, but needs five: minute, hour, day, month and weekday", when, len(fields))
 	}
 	schedule, err := cron.ParseStandard(when)
 	switch {
 	case err != nil && len(fields) == 5 && strings.Contains(fields[4], "7"):
-		return fmt.Errorf("%q is not a valid CronJob schedule: %w; use 0 for Sunday", when, err)
+		return fmt.Errorf("%q is not a valid CronJob schedule: "+cronFields+"; use 0 for Sunday", when)
+	case err != nil && strings.HasPrefix(when, "@"):
+		return fmt.Errorf("%q is not a valid CronJob schedule: use @hourly, @daily, @weekly, @monthly, @yearly, or five fields such as "+
+			"'0 9 * * 1'", when)
 	case err != nil:
-		return fmt.Errorf("%q is not a valid CronJob schedule: %w", when, err)
+		return fmt.Errorf("%q is not a valid CronJob schedule: "+cronFields, when)
 	case schedule.Next(time.Unix(0, 0).UTC()).IsZero():
 		return fmt.Errorf("cron schedule %q never matches a date", when)
 	}

@@ -16,7 +16,7 @@ func (c promiseHint) reason(l Layout, want Failure) string {
 		}
 	}
 	n := newPlacement(l).voters
-	return fmt.Sprintf("quorum needs %d of the %d voters, and fewer than %d may remain after one %s fails", n/2+1, n, n/2+1, want)
+	return fmt.Sprintf("a quorum needs %d of the %d voters, but the loss of one %s could leave fewer than %d", n/2+1, n, want, n/2+1)
 }
 
 // zonesHidden reports whether the database places voters but does not know the zones.

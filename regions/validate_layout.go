@@ -26,8 +26,8 @@ func (c layoutCheck) check() {
 	c.kubernetesClusters()
 	zoneCheck(c).check()
 	if len(regions) == 2 && !c.has(codeNoClusters) {
-		c.notef("spec.regions", codeTwoRegions, "add a third region. If you keep two regions, run `quorate apply --exclude-region "+
-			"REGION` during a region outage",
+		c.notef("spec.regions", codeTwoRegions, "add a third region. With only two regions, you must pass `--exclude-region REGION` to "+
+			"`quorate apply` while a region is down",
 			"the topology has only two regions. If either region fails, quorate cannot acquire the deployment lock, which needs a "+
 				"majority of regions")
 	}

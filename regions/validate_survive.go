@@ -153,13 +153,13 @@ func (c survivalCheck) whileUpdating() {
 	if s.WhileUpdating == "" {
 		s.WhileUpdating = exposure.Strongest()
 		c.notef("spec.survive.whileUpdating", codePromiseComputed, "",
-			"survive.whileUpdating is not set and defaults to \"%s\": with %s down, the database %s", s.WhileUpdating, replicas(down),
-			exposure)
+			"survive.whileUpdating is not set, so it defaults to \"%s\". While an update has %s down, the database %s", s.WhileUpdating,
+			replicas(down), exposure)
 		return
 	}
 	if s.WhileUpdating != FailureNone && !exposure.Survives[s.WhileUpdating] {
 		c.errorf("spec.survive.whileUpdating", codeUpdatePromiseNotKept, promiseHint(c).text(layout, s.WhileUpdating, down),
-			"this layout does not tolerate the loss of one %s during an update: with %s down, the database %s", s.WhileUpdating,
+			"this layout does not tolerate the loss of one %s during an update. With %s down, the database %s", s.WhileUpdating,
 			replicas(down), exposure)
 	}
 }

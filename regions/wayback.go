@@ -94,7 +94,7 @@ func wayTo(runs []KnownRun, run string, resized resizing) (way WayBack, err erro
 	}
 	way.To, err = named(runs, run)
 	if way.Doubt = way.To.Doubt; way.Doubt == "" && way.To.Unheard {
-		way.Doubt = "its outcome is not recorded in a majority of clusters"
+		way.Doubt = "its outcome is not recorded in the state ConfigMaps of a majority of clusters"
 	}
 	return way, err
 }

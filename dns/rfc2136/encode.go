@@ -30,7 +30,7 @@ func encode(zone string, at int, set dns.ChangeSet) (*item, error) {
 	for _, c := range set.Changes {
 		c.Name = dns.Canonical(c.Name)
 		if !set.Belongs(c.Name) {
-			return nil, fmt.Errorf("the change set for %s contains a change to another name, %s", set.Name, c.Name)
+			return nil, fmt.Errorf("invalid DNS update: the changes for %s include a change to a different DNS name, %s", set.Name, c.Name)
 		}
 		if err := dns.CheckNameIn(c.Name, zone); err != nil {
 			return nil, err
@@ -73,8 +73,8 @@ func (it *item) add(c dns.Change) error {
 		it.prerequisites = append(it.prerequisites, held...)
 		it.deletes = append(it.deletes, &mdns.ANY{Hdr: mdns.RR_Header{Name: c.Name, Rrtype: code, Class: mdns.ClassANY}})
 	default:
-		return fmt.Errorf("invalid DNS change %s %s %s: the action does not match the number of values (%d before, %d after)", c.Action,
-			c.Name, c.Type, len(before), len(after))
+		return fmt.Errorf("invalid DNS change \"%s %s %s\": this action cannot have %d old and %d new record values", c.Action, c.Name,
+			c.Type, len(before), len(after))
 	}
 	it.adds = append(it.adds, added...)
 	it.changes = append(it.changes, c)

@@ -85,8 +85,8 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 	if err != nil {
 		return dns.Snapshot{}, err
 	}
-	blind := "DNS zone " + zone + " was read with individual queries instead of a zone transfer, so quorate cannot find or delete " +
-		"obsolete DNS records"
+	blind := "quorate cannot find or delete obsolete DNS records, because it had to read DNS zone " + zone + " with individual queries " +
+		"instead of a zone transfer"
 	for try := 1; ; try++ {
 		found, err := r.read(ctx, names)
 		if err != nil {

@@ -55,7 +55,8 @@ func (w *watcher) catchUp(ctx context.Context) error {
 			return nil
 		}
 		if sleep(ctx, pause); ctx.Err() != nil {
-			return fmt.Errorf("the API server is reachable, but the EndpointSlice watch has not caught up: %w", context.Cause(ctx))
+			return fmt.Errorf("the API server is reachable, but the EndpointSlice watch has not delivered the latest changes, so DNS "+
+				"records may be stale: %w", context.Cause(ctx))
 		}
 	}
 }

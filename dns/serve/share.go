@@ -71,8 +71,8 @@ func (s *Server) share(ctx context.Context) {
 		defer cancel()
 		err := s.shared.Update(ctx, s.merge)
 		if err != nil && !told {
-			s.log.Warn("failed to share state with other DNS servers. If one of those servers starts without saved state, it may return "+
-				"SERVFAIL for unreachable clusters", "error", err)
+			s.log.Warn("failed to share this server's DNS records with the other DNS servers. If another server starts without saved "+
+				"state, it may return SERVFAIL for names in unreachable clusters", "error", err)
 		}
 		told = err != nil
 	})
@@ -89,7 +89,7 @@ func (s *Server) merge(present []byte) ([]byte, error) {
 	shared := err == nil && s.isOurs(there) == nil
 	if shared {
 		if err := s.learn(there); err != nil {
-			s.log.Debug("failed to merge some of the state shared by the zone's other DNS servers", "error", err)
+			s.log.Debug("failed to merge some of the DNS records that the zone's other DNS servers shared with this server", "error", err)
 		}
 	}
 	known, ok := s.known()

@@ -144,11 +144,11 @@ func (e Entry) against(k claim) (why, note string) {
 	case k.zone == "." || !dns.Within(e.Zone, k.zone):
 		return "", ""
 	case k.holds && e.hides:
-		return "", fmt.Sprintf("%s serves its own records for %s; the stub entry shadows any records under %s", k.by, bare(k.zone),
-			bare(e.Zone))
+		return "", fmt.Sprintf("%s serves its own records for %s. Any of those records under %s are hidden by quorate's stub entry, "+
+			"which forwards that zone", k.by, bare(k.zone), bare(e.Zone))
 	case k.holds:
-		return fmt.Sprintf("%s serves its own records for %s, and the stub entry would shadow any records under %s. If you have no DNS "+
-			"records under that name, re-run with --force", k.by, bare(k.zone), bare(e.Zone)), ""
+		return fmt.Sprintf("%s serves its own records for %s. quorate's stub entry would hide any of those records under %s. If you "+
+			"have no DNS records under that name, re-run with --force", k.by, bare(k.zone), bare(e.Zone)), ""
 	}
 	return "", fmt.Sprintf("%s forwards queries for %s. This is not a conflict, because the stub entry takes precedence for %s", k.by,
 		bare(k.zone), bare(e.Zone))

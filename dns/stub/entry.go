@@ -46,7 +46,7 @@ const dnsPort = 53
 // Delegation sends the deployment's zone to its authority.
 func Delegation(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
 	if len(servers) == 0 {
-		return Entry{}, errors.New("no authoritative DNS server is configured to forward the zone to")
+		return Entry{}, errors.New("cannot forward the DNS zone, because no authoritative DNS server is configured for it")
 	}
 	zone := dns.Canonical(t.Spec.DNS.Zone)
 	return Entry{Deployment: t.Metadata.Name, Zone: zone, Domains: []Domain{{

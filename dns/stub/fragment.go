@@ -119,7 +119,7 @@ func (c *corefile) unmarked(body string) *fragment {
 func (f *fragment) changed(begin, end, deployment string) string {
 	switch {
 	case begin != fmt.Sprintf("%s %s %s", beginMark, deployment, f.hash), end != fmt.Sprintf("%s %s", endMark, deployment):
-		return "the marker comments of the stub entry were modified outside quorate"
+		return "the comments that mark the start and end of quorate's stub entry were modified outside quorate"
 	case digest(f.body) != f.hash:
 		return "the stub entry was modified outside quorate"
 	}

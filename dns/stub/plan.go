@@ -188,8 +188,8 @@ func (in Input) others(edit *Edit, main *corefile, h Host) error {
 	if in.Flavour == AKS {
 		where := in.Main.Object + " " + CorefileKey
 		if !imported {
-			return fmt.Errorf("%s does not import %s, so a stub entry in ConfigMap coredns-custom would have no effect. Re-run without "+
-				"--flavour", where, customServers)
+			return fmt.Errorf("%s does not import %s, so CoreDNS would ignore a stub entry in ConfigMap coredns-custom. Re-run without "+
+				"--flavour to detect the cluster's DNS setup automatically", where, customServers)
 		}
 		_, err := main.conflicts(where, in.Entry, nil, h.Port)
 		problems = errors.Join(err, main.openEnded(where))
@@ -276,7 +276,8 @@ func stateOf(own *fragment, body string) (State, string) {
 	case own.edited != "":
 		return Edited, own.edited
 	case own.bare:
-		return Outdated, "the marker comments of the stub entry are missing, which happens when `kubeadm upgrade` migrates the Corefile"
+		return Outdated, "the comments that mark quorate's stub entry are missing. `kubeadm upgrade` removes such comments when it " +
+			"migrates the Corefile"
 	case strings.ReplaceAll(own.body, "\r\n", "\n") != body:
 		return Outdated, "the stub entry was generated from an earlier version of the topology or the state ConfigMap"
 	}

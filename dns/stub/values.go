@@ -38,8 +38,8 @@ func (in Input) planValues() (Edit, error) {
 	}
 	after, err := in.planText(&edit, where, corefile, host)
 	if in.Remove && given && after != corefile {
-		edit.Notes = append(edit.Notes, fmt.Sprintf("the add-on values still contain the key \"%s\". If you added that key only for the "+
-			"stub entry, remove the key so that the add-on manages the Corefile again", corefileValue))
+		edit.Notes = append(edit.Notes, fmt.Sprintf("the add-on's configuration values still contain the key \"%s\", which overrides "+
+			"the add-on's default Corefile. If you added that key only for quorate's stub entry, remove the key", corefileValue))
 	}
 	if err != nil || after == corefile && (given || in.Remove || !existed) || edit.Refusal != nil {
 		return edit, err

@@ -61,8 +61,8 @@ func (w *way) removeBindings(c *collected, set map[string]any, claim claimTempla
 			return
 		}
 		ops = append(ops, removeOps(claim.path+path, object, []string{key})...)
-		w.note("volume %s has %s, which only applies to the original cluster. %s removes this setting in the new clusters, where PVCs "+
-			"start empty", claim.name, description, SpreadFile)
+		w.note("volume %s has %s, which is valid only in the original cluster. In the new clusters, %s removes this setting, so their "+
+			"PVCs start empty", claim.name, description, SpreadFile)
 	}
 	for _, key := range []string{"dataSource", "dataSourceRef"} {
 		remove("/spec", claim.spec, key, key+" "+regions.InLine(text(claim.spec, key, "kind")+"/"+text(claim.spec, key, "name")))

@@ -45,7 +45,7 @@ func setProblems(c Cluster, set map[string]any) []error {
 	current, update := text(set, "status", "currentRevision"), text(set, "status", "updateRevision")
 	switch {
 	case number(set, 0, "status", "observedGeneration") < number(set, 0, "metadata", "generation"):
-		add("was just modified, and its controller has not observed the change yet. Re-run the command")
+		add("was just modified, and its controller has not processed the change yet. Wait a few seconds, then re-run the command")
 	case replicas > 0 && current != update:
 		add("has a rolling update in progress (revision %s → %s), which may be stalled. Finish or roll back the update before adopting. "+
 			"To check its progress, run: kubectl --context %s -n %s rollout status statefulset %s", current, update, c.Context,

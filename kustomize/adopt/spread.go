@@ -55,8 +55,8 @@ func spread(out Result, old []collected, sets []string, db database, o Options) 
 	}
 	if db.profile == "generic" {
 		return Result{}, &Unfit{multierror.Append(w.problems, errors.New(regions.OneLine(db.unknown)+". Adding clusters requires a "+
-			"database-specific profile, because profile \"generic\" cannot verify that a new replica has joined. To adopt the database "+
-			"without adding clusters, omit --into"))}
+			"database-specific profile: with profile \"generic\", quorate cannot verify that a new replica has joined. To adopt the "+
+			"database in its current cluster only, omit --into"))}
 	}
 	for _, c := range o.Into {
 		c.Domain = cmp.Or(c.Domain, regions.ClusterDomain)
@@ -162,9 +162,9 @@ func (w *way) checkPlace(c collected, s startup.Start) {
 	flag := s.Known.Running.Spread.Place
 	if file := s.Known.Running.Spread.PlaceFile; file != "" {
 		if _, has := s.Setting(file); has {
-			w.note("%s: quorate replaces %s with %s=region=%s. Before applying, check that your locality file specifies the same region "+
-				"(quorate cannot read the file). If the file has other locality tiers, remove the placement constraints that use them",
-				c.Name, file, flag, c.Region)
+			w.note("%s: quorate replaces %s with %s=region=%s, and cannot read your locality file. Before applying, check that the file "+
+				"specifies the same region. If the file has other locality tiers, remove the database's placement constraints that use "+
+				"those tiers", c.Name, file, flag, c.Region)
 		}
 	}
 	place, has := s.Setting(flag)

@@ -98,7 +98,7 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 	}
 	host := strings.TrimSuffix(value, ":"+port)
 	if strings.ContainsAny(host, "$`() :") || !strings.Contains(host, "{pod}") {
-		return because("quorate could not derive a per-pod host name from its advertised address (%s)", value)
+		return because("quorate could not work out each pod's host name from the advertised address (%s)", value)
 	}
 	how.advertised = pattern(host, c.Cluster)
 	return how

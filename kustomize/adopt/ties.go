@@ -74,8 +74,8 @@ func (w *way) checkNeeded(c collected, needed references) {
 				w.refuse(c.Name, "the governing Service %s is missing or does not select the pods. quorate builds DNS records from this "+
 					"Service's endpoints. Create a headless Service with that name and the StatefulSet's selector", name)
 			case slices.ContainsFunc(w.clusters[:w.old], lacks) && name != "kube-root-ca.crt":
-				w.note("%s %s is not in the base that all clusters share, so the new clusters will not get it. Add it to each new "+
-					"cluster with a kustomize component in %s", of.kind, name, SpreadFile)
+				w.note("%s %s will not be created in the new clusters, because it is not in the shared kustomize base. To create it "+
+					"there, list a kustomize component for each new cluster in %s", of.kind, name, SpreadFile)
 			}
 		}
 	}

@@ -25,8 +25,8 @@ func readURLs(how start, s startup.Start, c Cluster) start {
 	host, _ := startup.CutPort(rest)
 	switch {
 	case strings.ContainsAny(host, "$`() :,") || !strings.Contains(host, "{pod}"):
-		how.why = fmt.Sprintf("quorate could not derive a per-pod host name from %s=%s (use a single URL, such as "+
-			"http://$(POD_NAME).SERVICE:%d)", flags.Advertised[0], value, s.Known.Ports[flags.URLs[flags.Advertised[0]]])
+		how.why = fmt.Sprintf("quorate could not work out each pod's host name from %s=%s. That flag must be a single URL, such as "+
+			"http://$(POD_NAME).SERVICE:%d", flags.Advertised[0], value, s.Known.Ports[flags.URLs[flags.Advertised[0]]])
 	case !ownAddress.MatchString(s.Variable(flags.ClientAddress)):
 		how.why = fmt.Sprintf("environment variable %s points to other members, which prevents quorate from querying each member "+
 			"directly. Remove that environment variable", flags.ClientAddress)

@@ -35,7 +35,7 @@ func (read table) members(t kustomize.Table, c crew) (members []member, problems
 	for _, host := range c.hosts {
 		rows := listed[t.Expected(host, c.port)]
 		if len(rows) == 0 {
-			problems = append(problems, fmt.Sprintf("%s is not yet listed in the database's %s", host, t.Name))
+			problems = append(problems, fmt.Sprintf("%s is not yet in the database's list of %s", host, t.Name))
 			continue
 		}
 		if t.Exact && len(rows) > 1 {
@@ -68,9 +68,10 @@ func (read table) members(t kustomize.Table, c crew) (members []member, problems
 
 func stranger(t kustomize.Table, r row) string {
 	if key := r.text(t.Key); key != "" {
-		return fmt.Sprintf("%s is listed in the database's %s, but is not a replica in the topology", shorten(key), t.Name)
+		return fmt.Sprintf("%s is in the database's list of %s, but is not a replica in the topology", shorten(key), t.Name)
 	}
-	return fmt.Sprintf("an entry in the database's %s has no %s, so it matches no replica in the topology", t.Name, t.Key)
+	return fmt.Sprintf("the database's list of %s has an entry with no %s, so quorate cannot match that entry to a replica in the "+
+		"topology", t.Name, t.Key)
 }
 
 // lacks reports whether an absent member is broken in the answer, or not in it at all.

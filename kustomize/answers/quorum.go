@@ -28,8 +28,8 @@ func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Ou
 		answer.Problem = noQuorum.Failure
 	case hooks.NoQuorum.Done(noQuorum.text()):
 	case noQuorum.ExitCode == 0:
-		answer.Problem = "cannot determine whether the database has a quorum: a test read failed or timed out, and the replica does not " +
-			"report quorum loss"
+		answer.Problem = "cannot determine whether the database has a quorum. A test read failed or timed out, but the replica does not " +
+			"report that quorum is lost"
 	default:
 		answer.Problem = ended(kustomize.Table{Name: "quorum"}, noQuorum)
 	}

@@ -78,8 +78,9 @@ func (c *Change) call(s Start, script string, call *syntax.CallExpr, words Comma
 		case gone[i]:
 			edits = append(edits, edit{from, word.End().Offset(), ""})
 		case unknownWords.MatchString(words[i]) && (!strings.HasPrefix(words[i-1], "-") || strings.Contains(words[i-1], "=")):
-			c.Doubts = append(c.Doubts, fmt.Sprintf("the value of %s in the startup script is only known at run time. Check that the "+
-				"value contains none of these flags: %s", words[i], strings.Join(s.Known.Running.Spread.Without, ", ")))
+			c.Doubts = append(c.Doubts, fmt.Sprintf("quorate cannot check the value of %s in the startup script, because the value is "+
+				"set at run time. Check manually that it contains none of these flags: %s", words[i],
+				strings.Join(s.Known.Running.Spread.Without, ", ")))
 		}
 	}
 	if end := call.Args[len(words)-1].End().Offset(); len(with) > 0 {

@@ -174,8 +174,8 @@ func (c *Change) waits(p Pods, is corev1.Container) {
 				return strings.Contains(word, "."+p.Service) && !strings.Contains(word, "{pod}")
 			}
 			if slices.ContainsFunc(command, other) {
-				c.problem("waits for other replicas in its own cluster (%s in container %s), which would hang in a cluster with fewer "+
-					"replicas. Remove that command", command[0], container.Name)
+				c.problem("runs a command that waits for other replicas in its own cluster (%s in container %s). In a cluster with "+
+					"fewer replicas, the command would wait forever. Remove that command", command[0], container.Name)
 			}
 		}
 	}

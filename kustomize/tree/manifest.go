@@ -69,7 +69,7 @@ func decodeManifest(data []byte) (manifest, error) {
 		sum, name, ok := strings.Cut(line, "  ")
 		raw, err := hex.DecodeString(sum)
 		if !ok || err != nil || len(raw) != sha256.Size || !fs.ValidPath(name) {
-			return nil, fmt.Errorf("line %d is not a checksum followed by a path inside the directory: %q", n, line)
+			return nil, fmt.Errorf("line %d must contain a checksum and a path inside the output directory, but is %q", n, line)
 		}
 		m[name] = append(m[name], sum)
 	}

@@ -111,7 +111,7 @@ func TestFixedListComesBack(t *testing.T) {
 	t.Parallel()
 	simulate(t, defaults(), func(f *fleet) {
 		warns := func(w wanted) bool {
-			return strings.Contains(strings.Join(f.prepare(w, "next").plan.Notes, " "), "reverts to static membership")
+			return strings.Contains(strings.Join(f.prepare(w, "next").plan.Notes, " "), "back to a static member list")
 		}
 		static := wantEtcd(etcdOne)
 		if f.mustApply(static, "install"); warns(static.at(etcdTwo)) {

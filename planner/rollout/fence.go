@@ -24,7 +24,7 @@ type Fence interface {
 }
 
 // ErrNoMajority is the error of a run that does not have the Leases of most voting clusters.
-var ErrNoMajority = errors.New("the deployment lock requires the Leases of a majority of regions")
+var ErrNoMajority = errors.New("to hold the deployment lock, quorate must hold a Lease in a majority of regions")
 
 // convene finds out which clusters decide who runs, and takes the next epoch once this run has the Leases of most of
 // them. From then on, what an earlier run decides on an older picture fails.

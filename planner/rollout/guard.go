@@ -16,7 +16,7 @@ import (
 type guard struct{ stepBase }
 
 // errWaited: nothing is in the way any more, but something was.
-var errWaited = errors.New("the step had to wait, so its safety checks must be repeated")
+var errWaited = errors.New("the step's safety checks must be repeated, because the clusters may have changed while the step was waiting")
 
 // guardRecheck is how often a guard reads all clusters while something is in the way.
 const guardRecheck = heartbeat / 10

@@ -73,8 +73,8 @@ func (a Authorities) At(generation int, make func() (*CA, error)) (Authorities, 
 	case ahead == MoveTrustBoth && a.Next == nil:
 		a.Next, err = make()
 	case ahead >= moves || ahead == MoveIssue && a.Next == nil:
-		err = fmt.Errorf("the stored CA does not match the replicas' certificates: they were issued by CA generation %d, but the stored "+
-			"CA is generation %d", generation, a.Since)
+		err = fmt.Errorf("the stored CA is not the CA that issued the replicas' certificates. The certificates are from CA generation "+
+			"%d, and the stored CA is generation %d", generation, a.Since)
 	}
 	return a, err
 }

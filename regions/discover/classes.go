@@ -99,7 +99,7 @@ func (b classes) ownClass(f Found) (name string, why []string) {
 		text = fmt.Sprintf("This cluster has no default StorageClass, so %s was chosen", best.Name)
 	case at > 0:
 		slow, _ := regions.SlowDisk(ranked[at].Disk, b.size())
-		text = fmt.Sprintf("StorageClass %s was chosen because the default (%s) is slow: %s", best.Name, ranked[at].Name, slow)
+		text = fmt.Sprintf("StorageClass %s was chosen because the default StorageClass (%s) is slow: %s", best.Name, ranked[at].Name, slow)
 	}
 	var others []string
 	for _, c := range ranked[1:] {
@@ -141,7 +141,7 @@ func (b classes) class() (name string, why []string) {
 	if others := slices.DeleteFunc(common, func(c string) bool { return c == name }); len(others) > 0 {
 		text += " Also available in every cluster: " + strings.Join(others, ", ") + "."
 	}
-	why = []string{text, b.passedOver(name), "The class is set explicitly because a cluster's default can change."}
+	why = []string{text, b.passedOver(name), "The StorageClass is named here because a cluster's default StorageClass can change."}
 	if len(immediate) > 0 {
 		why = append(why, fmt.Sprintf("In some clusters (%s), this StorageClass provisions volumes before pods are scheduled "+
 			"(volumeBindingMode: Immediate), so the volume determines the pod's availability zone.", strings.Join(immediate, ", ")))

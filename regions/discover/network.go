@@ -137,7 +137,8 @@ func (b *builder) nameServerWhy(f Found, n *network) string {
 	}
 	switch {
 	case len(ranges) == 0:
-		return missing + "no address at the low end of " + few(services.Ranges) + " is free. Choose another address that no Service uses."
+		return missing + "quorate found no free address at the start of the Service CIDR (" + few(services.Ranges) +
+			"). Choose an address in that range that no Service uses."
 	case services.NotListed:
 		return fmt.Sprintf("The ClusterIP for the in-cluster DNS server. quorate had no permission to list Services. Check that this "+
 			"address is free: kubectl get services -A | grep -wF %s", n.nameServer[0])

@@ -47,7 +47,7 @@ func (b *builder) promised(draft *regions.Topology) promise {
 
 func whileText(f regions.Failure) string {
 	if f == "" || f == regions.FailureNone {
-		return ", but no further failure while a replica restarts"
+		return ". While a replica restarts, it tolerates no further failure"
 	}
 	return fmt.Sprintf(", and the loss of one %s while a replica restarts", f)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // errUnproven ends an edit of which it could not be shown that it changes the wanted numbers alone.
-var errUnproven = errors.New("quorate cannot safely edit the replica count in this YAML syntax: edit the file manually")
+var errUnproven = errors.New("the file uses YAML syntax that quorate cannot safely edit. Change the replica count in the file manually")
 
 // splice replaces the bytes from start up to end by text.
 type splice struct {

@@ -38,7 +38,8 @@ func (s certificateStore) handedOn(ctx context.Context, scope Scope, state *regi
 		case err != nil:
 			return err
 		case found != wanted[name]:
-			state.Unmounted = "Secret/" + name + " differs from the certificates that were distributed to the replicas"
+			state.Unmounted = "the certificates in Secret/" + name + " differ from the certificates that quorate distributed to the " +
+				"replicas"
 			if files[name] == "" || scope.Certificates != CertificatesWhole {
 				continue // this look must not read keys
 			}

@@ -48,7 +48,7 @@ func (n credentialNote) due(endpoint Endpoint, now time.Time) string {
 	left := n.Expires.Sub(now)
 	switch {
 	case n.Endpoint != endpoint.digest():
-		return "the address or CA of the cluster's API server has changed"
+		return "the cluster's API server address or CA certificate has changed since the credentials were issued"
 	case left <= 0:
 		return "expired " + n.Expires.UTC().Format(time.RFC3339)
 	case left < n.Expires.Sub(n.Issued)/2:

@@ -87,7 +87,7 @@ func (s inspector) runningPods(ctx context.Context) []corev1.Pod {
 		return err
 	})
 	if err != nil {
-		s.log.DebugContext(ctx, "cannot list pods; reading pod address ranges from nodes only", "err", err)
+		s.log.DebugContext(ctx, "cannot list pods, so the pod CIDRs are taken from the nodes only", "err", err)
 	}
 	return out
 }

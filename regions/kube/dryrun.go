@@ -53,7 +53,8 @@ func judge(ref regions.ObjectRef, after *unstructured.Unstructured, err error) (
 	case lacksRight(err):
 		return dryRunResult{clientSide: "no permission for a dry run: " + answer(err)}, nil
 	case strings.Contains(err.Error(), "does not support dry run"):
-		return dryRunResult{clientSide: "cannot dry-run because an admission webhook has side effects: " + answer(err)}, nil
+		return dryRunResult{clientSide: "cannot run a server-side dry run, because an admission webhook does not support dry runs: " +
+			answer(err)}, nil
 	case refused(err):
 		return dryRunResult{rejected: answer(err)}, nil
 	}

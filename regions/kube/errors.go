@@ -182,8 +182,8 @@ type NotOurs struct {
 }
 
 func (e *NotOurs) Error() string {
-	return fmt.Sprintf("cluster %s: %s was not deleted, because %s no longer manages it (current managers: %s). If the object is not "+
-		"needed, delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
+	return fmt.Sprintf("cluster %s: %s was not deleted, because %s no longer manages it. Its field managers are now: %s. If the object "+
+		"is not needed, delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
 		cmp.Or(regions.OneLine(strings.Join(e.Managers, ", ")), "none"))
 }
 

@@ -88,15 +88,16 @@ func (s faults) startDeadline(ctx context.Context, f Fault) (*batchv1.Job, error
 		return nil, err
 	}
 	var job *batchv1.Job
-	return job, s.until(ctx, what+" to start (the Job removes the injected failure if quorate cannot)", func(ctx context.Context) (bool,
-		error,
-	) {
-		err := s.read(ctx, "get "+what, func(ctx context.Context) (err error) {
-			job, err = jobs.Get(ctx, f.name(), metav1.GetOptions{})
-			return err
+	return job, s.until(ctx, what+" to start (this Job ends the drill's injected failure if quorate is interrupted)",
+		func(ctx context.Context) (bool,
+			error,
+		) {
+			err := s.read(ctx, "get "+what, func(ctx context.Context) (err error) {
+				job, err = jobs.Get(ctx, f.name(), metav1.GetOptions{})
+				return err
+			})
+			return err == nil && job.Status.StartTime != nil, err
 		})
-		return err == nil && job.Status.StartTime != nil, err
-	})
 }
 
 // closeNamespace leaves no room for pods, and waits until the API server refuses one for that reason. It returns the quota

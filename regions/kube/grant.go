@@ -69,8 +69,8 @@ func (s credentialStore) accountFor(ctx context.Context, scope Scope, endpoint E
 	}
 	err := s.ensure(ctx, scope, regions.HolderObjects(scope.Deployment, scope.Namespace, scope.Holder))
 	if apierrors.IsForbidden(err) {
-		s.log.WarnContext(ctx, "issuing a DNS server token for the ServiceAccount shared by all clusters, so the token cannot be "+
-			"revoked individually. To use one ServiceAccount per cluster, grant the permissions that `quorate rbac --mode apply` prints",
+		s.log.WarnContext(ctx, "the DNS server's token is issued for a ServiceAccount that all clusters share, so it cannot be revoked "+
+			"for one cluster only. To use one ServiceAccount per cluster, grant the permissions that `quorate rbac --mode apply` prints",
 			"cluster", s.name, "watcher", scope.Holder, "error", err)
 		return shared, nil
 	}

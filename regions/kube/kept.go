@@ -166,9 +166,9 @@ func (k keptDisks) find(ctx context.Context, scope Scope, disk regions.GivenUp) 
 }
 
 func (k keptDisks) strange(scope Scope, disk regions.GivenUp) error {
-	return fmt.Errorf("cluster %s: PVC %s is recorded for replica %s, but does not belong to that replica. The PVC was not changed. "+
-		"Remove the PVC's entry from ConfigMap/%s/%s", k.name, regions.InLine(disk.Claim), regions.InLine(disk.Replica.String()),
-		scope.Namespace, regions.RecordName(scope.Deployment))
+	return fmt.Errorf("cluster %s: the state ConfigMap lists PVC %s for replica %s, but the PVC does not belong to that replica. The "+
+		"PVC was not changed. Remove the PVC's entry from ConfigMap/%s/%s", k.name, regions.InLine(disk.Claim),
+		regions.InLine(disk.Replica.String()), scope.Namespace, regions.RecordName(scope.Deployment))
 }
 
 func (k keptDisks) notYet(d foundDisk, why string) error {

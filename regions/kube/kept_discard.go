@@ -84,7 +84,7 @@ func (d foundDisk) remains(denied bool) regions.Remains {
 		return regions.Remains{Awaited: "PVC " + regions.InLine(d.disk.Claim) + " to be deleted, which happens once no pod uses it" +
 			regions.FinalizersSuffix(d.claim.Finalizers)}
 	case d.keeper != "":
-		return regions.Remains{Retained: true, Stays: volume + " was not deleted, because it is retained by PVC " +
+		return regions.Remains{Retained: true, Stays: volume + " was not deleted, because it belongs to retained PVC " +
 			regions.InLine(d.keeper)}
 	case denied && d.volume == nil:
 		return regions.Remains{Stays: "no permission to read " + volume + ", so its deletion could not be verified"}

@@ -138,11 +138,11 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 		case live == nil:
 			return s.absent(t.ref)
 		case !rolloutOwned(live):
-			return fmt.Errorf("cluster %s: cannot apply %s: field manager %s must first own spec.replicas and the rolling-update "+
-				"partition", s.name, t.ref, ManagerRollout)
+			return fmt.Errorf("cluster %s: cannot apply %s safely, because field manager %s does not own spec.replicas and the "+
+				"rolling-update partition yet", s.name, t.ref, ManagerRollout)
 		case !heldBack(live):
-			return fmt.Errorf("cluster %s: cannot apply %s: the rolling-update partition is below the replica count, so pods would "+
-				"restart immediately. Raise the partition first", s.name, t.ref)
+			return fmt.Errorf("cluster %s: cannot apply %s, because its pods would restart immediately. Its rolling-update partition is "+
+				"below the replica count, and must be raised to the replica count first", s.name, t.ref)
 		}
 		applied, err = s.takeOver(ctx, t, live, ApplyOptions{Manager: ManagerQuorate, TakeOver: true, Force: force})
 		return err
@@ -180,7 +180,7 @@ func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, wa
 	after, err := s.patch(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerRollout, Force: true})
 	if apierrors.IsInvalid(err) { // two fields make no StatefulSet: an absent one is refused as invalid
 		if live, getErr := s.get(ctx, t); getErr == nil && live == nil {
-			return "", fmt.Errorf("cluster %s: cannot set replicas and partition: %s does not exist", s.name, t.ref)
+			return "", fmt.Errorf("cluster %s: cannot set the replica count and rolling-update partition: %s does not exist", s.name, t.ref)
 		}
 	}
 	if err != nil {

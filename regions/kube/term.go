@@ -47,8 +47,8 @@ type Overtaken struct {
 }
 
 func (e *Overtaken) Error() string {
-	return fmt.Sprintf("cluster %s: %s has been taken over by a newer run of quorate (run sequence number %d)", e.Cluster, e.Object,
-		e.Epoch)
+	return fmt.Sprintf("cluster %s: this run can no longer change %s, because it has been taken over by a newer run of quorate (run "+
+		"sequence number %d)", e.Cluster, e.Object, e.Epoch)
 }
 
 // MarkStatefulSet gives a StatefulSet the epoch of a run. It touches no pod, but gives the set a new resourceVersion:

@@ -50,7 +50,7 @@ func (o observer) zoneCopy(ctx context.Context, scope Scope, f facts, l listing)
 // admitted returns a pod on the node as the API server would store it; a dry run stores nothing.
 func (o observer) admitted(ctx context.Context, namespace, node string) (*corev1.Pod, error) {
 	var pod *corev1.Pod
-	err := o.read(ctx, "dry-run create a pod on node "+node, func(ctx context.Context) (err error) {
+	err := o.read(ctx, "create a pod (dry run) on node "+node, func(ctx context.Context) (err error) {
 		pod, err = o.clientset.CoreV1().Pods(namespace).Create(ctx, zonePod(node), metav1.CreateOptions{
 			DryRun: []string{metav1.DryRunAll}, FieldManager: ManagerQuorate,
 		})

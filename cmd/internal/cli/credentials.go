@@ -125,8 +125,8 @@ func shared(states []regions.ClusterState) []regions.ClusterState {
 		nameServer.Credentials = slices.Clone(nameServer.Credentials)
 		for j, c := range nameServer.Credentials {
 			if c.Due == "" && c.Own == "" && !c.Extra {
-				nameServer.Credentials[j].Due = "the token belongs to a ServiceAccount shared by all clusters, instead of a per-cluster " +
-					"ServiceAccount"
+				nameServer.Credentials[j].Due = "the DNS server's token belongs to a ServiceAccount that all clusters share, so the " +
+					"token cannot be revoked for one cluster only"
 			}
 		}
 		out[i].Authority = &nameServer

@@ -175,8 +175,8 @@ func turnText(turn sync.Turn, home, lease, leader, writes string) string {
 	case sync.StandsBy:
 		return "standing by: " + regions.InLine(leader) + " is the leader and holds " + lease
 	case sync.HomeLost:
-		return "cluster " + home + ", which holds the Lease, is unreachable. Until the cluster recovers, this process writes DNS " +
-			"records without leader election (concurrent writers are safe)\n" + writes
+		return "cluster " + home + " is unreachable, and it holds the leader election Lease. Until the cluster recovers, this process " +
+			"writes DNS records without leader election. Concurrent writers are safe\n" + writes
 	case sync.HomeBack:
 		return "cluster " + home + ", which holds the Lease, is reachable again: resuming leader election"
 	}

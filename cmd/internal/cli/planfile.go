@@ -62,8 +62,8 @@ func checkPlanName(file string) error {
 		return errors.New("cannot save a plan to standard output, because a saved plan must be readable only by its owner. Pass a file " +
 			"name to -o. To print the plan instead, run `quorate plan --output json`")
 	case "json", "text", "yaml", "wide":
-		return fmt.Errorf("for `quorate plan`, -o sets the file in which to save the plan, not the output format. To print JSON, use "+
-			"`quorate plan --output json`. To save to a file named %s, use `-o ./%s`", file, file)
+		return fmt.Errorf("`quorate plan -o` takes a file name, not an output format. To print JSON, use `quorate plan --output json`. "+
+			"To save the plan to a file named %s, use `-o ./%s`", file, file)
 	}
 	return nil
 }

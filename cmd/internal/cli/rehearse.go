@@ -172,8 +172,8 @@ func modelled(plan *planner.Plan) *planner.Plan {
 func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
 	if refusal, missing := planner.NoNameServer(topology); missing {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("on real clusters this plan would be refused (%s), because no DNS server is "+
-			"configured for the replicas' names. The simulator provides its own DNS, as a sandbox does. Before you apply the plan, %s",
-			refusal.Code, refusal.Hint))
+			"configured for the replicas' host names. The simulation continues with a simulated DNS server. Before you apply the plan, "+
+			"%s", refusal.Code, refusal.Hint))
 	}
 }
 
@@ -185,8 +185,8 @@ func afterRehearsal(err error) error {
 	case !is[*rollout.Stopped](err):
 		return err
 	}
-	return failure.Advise(err, "fix the cause in the topology, then re-run the command. If a step timed out, check that --restart-time "+
-		"matches your replicas' actual restart time")
+	return failure.Advise(err, "fix the cause in the topology, then re-run the command. If a simulated step timed out, check that "+
+		"--restart-time is set to the time that your replicas really take to restart")
 }
 
 // faults returns an error with the rules that the engine broke on the model.

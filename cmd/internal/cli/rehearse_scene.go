@@ -165,8 +165,8 @@ func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.S
 	}
 	in.Desired = maps.Clone(wider.Desired)
 	maps.Copy(in.Desired, d.Desired) // the plan's changes refer to these
-	saved.Notes = append(saved.Notes, "the saved plan does not include all settings of the cluster being removed; the simulation copies "+
-		"the missing settings from the smallest remaining cluster")
+	saved.Notes = append(saved.Notes, "the saved plan lacks some settings of the cluster that is being removed. For those settings, the "+
+		"simulation uses the values of the smallest remaining cluster")
 	return in, nil
 }
 

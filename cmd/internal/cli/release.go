@@ -34,7 +34,8 @@ func releaseCommand(a *app) *cobra.Command {
 		Args:    cobra.ArbitraryArgs,
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.release(cmd.Context(), args, takeBack, how) },
 	}
-	cmd.Flags().BoolVar(&takeBack, "undo", false, "pin the partition again, so that template changes no longer restart pods automatically")
+	cmd.Flags().BoolVar(&takeBack, "undo", false, "pin the rolling-update partition again, so that pod template changes no longer "+
+		"restart pods automatically")
 	changeFlags(cmd, &how)
 	return cmd
 }

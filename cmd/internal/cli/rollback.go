@@ -73,8 +73,9 @@ func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way 
 			" from the topology file too")
 	}
 	if len(w.Resized) > 0 {
-		plan.Notes = append(plan.Notes, "the replica counts in the topology file differ from the rollback target, so the next apply "+
-			"would scale the database again. To update the file, run `quorate scale "+strings.Join(w.Resized, " ")+"`")
+		plan.Notes = append(plan.Notes, "the topology file has different replica counts than the run that you are rolling back to, so "+
+			"the next `quorate apply` would scale the database again. To update the file, run `quorate scale "+strings.Join(w.Resized,
+			" ")+"`")
 	}
 	return planned{w, observed, plan}
 }

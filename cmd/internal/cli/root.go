@@ -61,6 +61,7 @@ func (a *app) rootCommand() *cobra.Command {
 		advice := fmt.Sprintf("see `%s --help`", cmd.CommandPath())
 		if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok && wrong.GetFlag().Value.Type() == "duration" {
 			advice = regions.DurationHint(wrong.GetValue())
+			err = fmt.Errorf("--%s: %q is not a valid duration", wrong.GetFlag().Name, wrong.GetValue())
 		}
 		return failure.Advise(failure.Invalid(err), advice)
 	})
@@ -158,7 +159,7 @@ func (a *app) readSettings(known *pflag.FlagSet) error {
 	for _, key := range file.AllKeys() {
 		if known.Lookup(key) == nil || key == alsoRead {
 			return invalid(explainRejected(fmt.Errorf("unknown setting %q", key), data),
-				"remove the setting. The settings file accepts only the global flags listed by `quorate --help`, and does not accept "+
+				"remove the setting from the settings file. That file accepts only the global flags listed by `quorate --help`, except "+
 					"--also-read")
 		}
 	}

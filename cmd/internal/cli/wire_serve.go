@@ -193,7 +193,7 @@ func listen(ctx context.Context, server *serve.Server, zone, names, probes strin
 func anyKnown(server *serve.Server) func() error {
 	return func() error {
 		if !server.Settled() {
-			return errors.New("still verifying the last known DNS records against the clusters")
+			return errors.New("the DNS server is still checking that its last known DNS records match the clusters")
 		}
 		for _, s := range server.Status() {
 			if s.Synced || !s.Restored.IsZero() {

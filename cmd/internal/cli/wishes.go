@@ -49,7 +49,7 @@ func planFlags(cmd *cobra.Command, a *app) {
 	flags.BoolVar(&a.wishes.RestartToGrow, "restart-to-expand", false, "restart replicas one at a time to expand volumes that do not "+
 		"support online expansion")
 	flags.BoolVar(&a.wishes.NewDisks, "new-volumes-only", false, "apply a new storage size or StorageClass only to new PVCs. To migrate "+
-		"existing PVCs afterwards, run \"quorate replace --all\"")
+		"existing PVCs after this run, use \"quorate replace --all\"")
 	cmd.MarkFlagsMutuallyExclusive("restart-to-expand", "new-volumes-only")
 	rebuiltFlag(cmd, a)
 	expectNodesFlag(cmd, a)

@@ -115,7 +115,7 @@ func (p Certificates) judge(
 			as := " (checked against the CA bundle of " + state.Cluster + ")"
 			switch files.Trusted = state.Certificates.Trusted; {
 			case files.Trusted == "" && p.Topology.MountsCertificates():
-				return ends, "cannot be checked: the CA bundle trusted by the replicas in " + state.Cluster + " is unknown"
+				return ends, "cannot be checked, because quorate does not know which CAs the replicas in " + state.Cluster + " trust"
 			case files.Trusted == "": // with your own base only the pods may have it, and their images may not be able to print it
 				files.Trusted, as = string(certificates.Encode(chain[min(1, len(chain)-1):])), ""
 			}

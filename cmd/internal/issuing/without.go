@@ -29,8 +29,8 @@ func (p Certificates) KeepWithout(ctx context.Context, leaver string) error {
 	}
 	after, _, silent, err := k.read(ctx, names)
 	if err == nil && (after.Present == nil || !after.Same(found)) {
-		err = fmt.Errorf("the CA key in cluster %s was not deleted, because quorate could not confirm that another cluster has a copy",
-			leaver)
+		err = fmt.Errorf("the CA private key was not deleted from cluster %s, because it may be the only copy: quorate could not "+
+			"confirm that another cluster has the key", leaver)
 	}
 	return errors.Join(err, silent)
 }

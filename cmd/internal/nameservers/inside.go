@@ -186,8 +186,8 @@ func (in *inside) knows(ctx context.Context, cluster string, pod kube.NameServer
 			return fmt.Errorf("%s: %w", in.label(cluster, pod), err)
 		}
 		if answer.Rcode == "SERVFAIL" {
-			return fmt.Errorf("%s has not synced with cluster %s yet. New credentials take up to two minutes to reach a pod. If this "+
-				"persists, check that the pod can reach the API server of %s", in.label(cluster, pod), other, other)
+			return fmt.Errorf("%s has not synced with cluster %s yet. If its credentials were just issued, wait up to two minutes for "+
+				"the pod to load them. Otherwise, check that the pod can reach the API server of %s", in.label(cluster, pod), other, other)
 		}
 	}
 	return nil

@@ -182,5 +182,6 @@ func (z Zone) Own(ctx context.Context, slots []regions.ReplicaID, clusters []str
 	if err != nil {
 		return Client{}, "", nil, err
 	}
-	return Client{servers: []string{address}}, fmt.Sprintf("DNS records are served only by this process, at %s", address), end, nil
+	return Client{servers: []string{address}}, fmt.Sprintf("DNS records are served only by this quorate process, which listens on %s",
+		address), end, nil
 }

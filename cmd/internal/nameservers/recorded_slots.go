@@ -32,8 +32,8 @@ func SeedsKnown(observed []planner.Observation, missing error) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("cannot determine which replicas the seed DNS names (join addresses) point to, because no reachable cluster has "+
-		"that information in its state ConfigMap: %w", missing)
+	return fmt.Errorf("cannot determine the DNS records for the database's join addresses, because no reachable cluster lists their "+
+		"target replicas in its state ConfigMap: %w", missing)
 }
 
 // RecordedSlots keeps the seed names of a long-running server at the replicas that the clusters have on record.
@@ -62,7 +62,7 @@ func (r *RecordedSlots) Known() (<-chan struct{}, error) {
 	case <-r.known:
 		return r.known, nil
 	default:
-		return r.known, errors.New("cannot determine which replicas the seed DNS names (join addresses) point to, because no state " +
+		return r.known, errors.New("cannot determine the DNS records for the database's join addresses, because no cluster's state " +
 			"ConfigMap has been read yet")
 	}
 }

@@ -113,7 +113,7 @@ func (a *additions) blame(cluster string) bool {
 func (a *additions) note(one regions.Addition, err error) {
 	a.blamed[one.Path] = true
 	p := regions.Problem{
-		Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: one.Path, Hint: "correct or remove this entry",
+		Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: one.Path,
 	}
 	if one.Component != "" {
 		p.Code = regions.CodeInvalidComponent

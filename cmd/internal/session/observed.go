@@ -106,7 +106,7 @@ func LeftOut(plan *planner.Plan) error {
 		return failure.Advise(failure.Silent(fmt.Errorf("some steps were deferred because %s is evacuated", strings.Join(evacuated, ", "))),
 			"end the evacuation with "+planner.BringBack(evacuated))
 	}
-	return without(fmt.Errorf("some steps were deferred because %s could not be reached", strings.Join(silent, ", ")), plan,
+	return without(fmt.Errorf("some steps were deferred because these clusters could not be reached: %s", strings.Join(silent, ", ")), plan,
 		"re-run the command when "+strings.Join(silent, ", ")+" can be reached")
 }
 

@@ -48,8 +48,8 @@ func ReadRemovedClusters(ctx context.Context, s *Session, w *Clusters, observed 
 	var group sync.WaitGroup
 	for i, removed := range append(agreed, disputed...) {
 		group.Go(func() {
-			found := RemovedVolumes{Cluster: removed, Unchecked: errors.New("only a minority of clusters recorded the removal of this " +
-				"cluster")}
+			found := RemovedVolumes{Cluster: removed, Unchecked: errors.New("the removal of this cluster is recorded in the state " +
+				"ConfigMaps of only a minority of clusters")}
 			if i < len(agreed) {
 				found.Disks, found.Unchecked = readRemovedCluster(ctx, s, w, removed)
 			}

@@ -19,7 +19,7 @@ func (s Style) mayFail(step planner.Step, after *regions.Exposure) string {
 	if !step.Exposure.Available() {
 		return s.paint(red, "no quorum after this step")
 	}
-	return "fault tolerance afterwards: " + s.failureDomain(*step.Exposure)
+	return "fault tolerance after this step: " + s.failureDomain(*step.Exposure)
 }
 
 // Afterwards says what may fail once members have come or gone. It is empty if the plan has no step that changes their number.
@@ -39,7 +39,7 @@ func (s Style) survives(during, after *regions.Exposure) string {
 	}
 	text, more := "fault tolerance: "+s.failureDomain(*during), " (afterwards: "
 	if !during.Available() {
-		text, more = s.paint(red, "no quorum during this step"), " (fault tolerance afterwards: "
+		text, more = s.paint(red, "no quorum during this step"), " (fault tolerance after this step: "
 	}
 	if after == nil || after.Strongest() == regions.FailureNone || during.Survives[after.Strongest()] {
 		return text

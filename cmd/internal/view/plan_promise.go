@@ -52,7 +52,7 @@ func survivalGoal(steady, updating regions.Failure) string {
 	case !isFailure(steady):
 		return "none"
 	case !isFailure(updating):
-		return "survive a " + string(steady) + " failure (no goal during a rollout)"
+		return "survive a " + string(steady) + " failure (not required during a rollout)"
 	case steady == updating:
 		return "survive a " + string(steady) + " failure, also during a rollout"
 	}

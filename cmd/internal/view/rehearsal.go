@@ -35,9 +35,8 @@ func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal
 		r.steps[s.ID] = s
 	}
 	if !r.json {
-		t.Style.text(t.Out, fmt.Sprintf("Simulating the plan for %s (%s). Assumes that a replica restarts in %s; soak times are as "+
-			"configured.",
-			plan.Deployment, count(len(plan.Clusters), "cluster", "clusters"), Briefly(restart)), 0)
+		t.Style.text(t.Out, fmt.Sprintf("Simulating the plan for %s (%s). The simulation assumes that a replica restarts in %s, and "+
+			"uses the topology's soak times.", plan.Deployment, count(len(plan.Clusters), "cluster", "clusters"), Briefly(restart)), 0)
 		for _, note := range plan.Notes {
 			t.Style.note(t.Out, note)
 		}

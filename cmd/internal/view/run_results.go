@@ -66,9 +66,9 @@ func results(p *planner.Plan, skipped map[string]bool) string {
 func stepResult(step planner.Step) string {
 	switch {
 	case step.Payload.Release:
-		return "partitions released"
+		return "rolling-update partitions released"
 	case step.Payload.TakeBack:
-		return "partitions pinned"
+		return "rolling-update partitions pinned"
 	case len(step.Payload.TakeOver) > 0:
 		return "existing objects adopted"
 	case step.Traits().Initialises:

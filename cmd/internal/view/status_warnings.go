@@ -89,8 +89,8 @@ func poolTrouble(c ClusterStatus, p PoolStatus) string {
 	case p.Hold == "gone":
 		return "StatefulSet " + name + " is missing; run `quorate apply` to recreate it"
 	case p.Hold == "released":
-		return "the rolling-update partition of StatefulSet " + name + " is released, so a pod template change restarts pods without " +
-			"quorum checks. Pin the partition with `quorate release --undo " + c.Name + "`"
+		return "a pod template change would restart the pods of StatefulSet " + name + " without quorum checks, because its " +
+			"rolling-update partition is released. To prevent that, run `quorate release --undo " + c.Name + "`"
 	case p.Hold == "updating", p.Hold == "not held":
 		return "the rolling-update partition of StatefulSet " + name + " is not pinned, so a pod template change restarts pods without " +
 			"quorum checks. Run `quorate apply` to pin the partition"

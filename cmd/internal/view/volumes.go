@@ -167,7 +167,8 @@ func (v Volume) explanation() string {
 	case v.ClusterRemoved && v.DeleteCommand != "":
 		return "is in a removed cluster. To delete " + volume + " and its data:"
 	case v.State == volumeLeft:
-		return "still has its original PVC name. If you scale up the StatefulSet manually, " + replica + " starts with the old data."
+		return "still has its original PVC name. If you scale up the StatefulSet manually, " + replica + " will mount this PVC and " +
+			"start with the old data."
 	case v.State == volumeInUse:
 		return "is still in use by " + replica + ", and " + volume + " has the reclaim policy Retain. Check `quorate status` for an " +
 			"unfinished operation."
