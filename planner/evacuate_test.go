@@ -169,6 +169,9 @@ func TestPlansLeaveEvacuatedRegionsAlone(t *testing.T) {
 	// nobody scaled anything down
 	assert.Equal(t, len(back.Notes), len(installed(t, w.topology).change(func(w *world) { w.image = "B" }).build().Notes), "%v", back.Notes)
 	assert.Equal(t, back.Summary.Added, 3)
+	for _, change := range planner.WhatChanges(in, back) {
+		assert.Check(t, change.Kind != regions.ChangeRepaired, "a restore is not a repair: %v", change)
+	}
 	at := func(is func(planner.Step) bool) int { return slices.IndexFunc(back.Steps, is) }
 	said := at(func(s planner.Step) bool { return s.Payload.Hook == planner.HookRestored })
 	assert.Assert(t, said >= 0 && said < at(func(s planner.Step) bool {

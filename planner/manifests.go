@@ -51,6 +51,10 @@ func judgeFinding(pic *picture, d *draft, deployed deployedFaults, s *site, f ma
 	switch f.Code {
 	case regions.CodeFractionalSize:
 		return findingIgnored // see refuseFractionalSizes, which also knows the sizes of the PVCs
+	case regions.CodeStorageOverridden:
+		if s.keepsVolumes {
+			return findingIgnored // the rollback itself keeps the current size and class; see noteKeptVolumes
+		}
 	case regions.CodeUndefinedVariable:
 		return findingNoted
 	case regions.CodeDataNotOnPVC:

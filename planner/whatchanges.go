@@ -177,9 +177,10 @@ func (c *changed) byReplicas() {
 		case len(steps) == 0, s.leaves:
 		case more == 0: // removed and added again, with empty volumes
 			c.add(regions.Change{Kind: regions.ChangeReplaced, Where: joinIDs(removedReplicas(steps))})
+		case slices.Contains(c.out, regions.Change{Kind: regions.ChangeRestored, Where: s.region}):
 		case more > 0 && slices.ContainsFunc(steps, func(step Step) bool { return step.Payload.Missing }):
 			c.add(regions.Change{Kind: regions.ChangeRepaired, Where: s.name})
-		case !slices.Contains(c.out, regions.Change{Kind: regions.ChangeRestored, Where: s.region}):
+		default:
 			c.add(regions.Change{Kind: regions.ChangeReplicas, Where: s.name, From: strconv.Itoa(had), To: strconv.Itoa(had + more)})
 		}
 	}

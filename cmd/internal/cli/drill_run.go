@@ -28,7 +28,16 @@ type drillOptions struct {
 	writes                 bool
 	writesLost             int
 	unavailable            bool
+	fromFile               bool
 	consent
+}
+
+// settingName names a flag in an error. If the drill comes from a file, it also names the file's field for that flag.
+func (o drillOptions) settingName(flag string) string {
+	if o.fromFile {
+		return fmt.Sprintf("--%s (field %q in the drill file)", flag, drillField(flag))
+	}
+	return "--" + flag
 }
 
 func (o drillOptions) check() error {
@@ -37,17 +46,21 @@ func (o drillOptions) check() error {
 		wrong bool
 		text  string
 	}{
-		{o.lasts < 10*time.Second || o.lasts > longestDrill, fmt.Sprintf("--duration %s is out of range: must be between 10s and %s",
-			o.lasts, longestDrill)},
-		{o.watch < 0 || o.watch > longestDrill, fmt.Sprintf("--observe %s is out of range: must be between 0s and %s", o.watch,
-			longestDrill)},
 		{
-			o.recovers < drills.ShortestAim, fmt.Sprintf("--max-recovery-time %s is too short to measure: must be at least %s",
-				o.recovers, drills.ShortestAim),
+			o.lasts < 10*time.Second || o.lasts > longestDrill,
+			fmt.Sprintf("%s must be between 10s and %s, not %s", o.settingName("duration"), longestDrill, o.lasts),
 		},
-		{o.most < 0, fmt.Sprintf("--max-replicas %d must not be negative", o.most)},
-		{o.writesLost < 0, fmt.Sprintf("--max-lost-writes %d must not be negative", o.writesLost)},
-		{o.writesLost > 0 && !o.writes, "--max-lost-writes requires --write"},
+		{
+			o.watch < 0 || o.watch > longestDrill,
+			fmt.Sprintf("%s must be between 0s and %s, not %s", o.settingName("observe"), longestDrill, o.watch),
+		},
+		{
+			o.recovers < drills.ShortestAim, fmt.Sprintf("%s must be at least %s, because %s is too short to measure",
+				o.settingName("max-recovery-time"), drills.ShortestAim, o.recovers),
+		},
+		{o.most < 0, o.settingName("max-replicas") + " must not be negative"},
+		{o.writesLost < 0, o.settingName("max-lost-writes") + " must not be negative"},
+		{o.writesLost > 0 && !o.writes, o.settingName("max-lost-writes") + " requires --write"},
 	} {
 		if p.wrong {
 			problems = multierror.Append(problems, errors.New(p.text))
@@ -92,6 +105,7 @@ func drillRunCommand(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := drillNamed(cmd, args[0])
 			if err == nil {
+				o.fromFile = name != args[0]
 				err = o.check()
 			}
 			if err != nil {
@@ -175,7 +189,8 @@ func (a drillCmd) loss(ctx context.Context, name string, o drillOptions) (fleet.
 	}
 	loss, err := lossFor(read.Topology, name, o.lose)
 	if err == nil && o.most > 0 && len(loss.Replicas) > o.most {
-		err = fmt.Errorf("this drill would affect %d replicas, more than --max-replicas %d allows", len(loss.Replicas), o.most)
+		err = fmt.Errorf("this drill would affect %d replicas, but %s allows only %d", len(loss.Replicas), o.settingName("max-replicas"),
+			o.most)
 	}
 	if err != nil {
 		return loss, failure.Invalid(err)

@@ -33,6 +33,7 @@ func drillScheduleCommand(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := drillNamed(cmd, args[0])
 			if err == nil {
+				o.fromFile = name != args[0]
 				err = multierror.Append(nil, o.check(), s.check()).ErrorOrNil()
 			}
 			if err != nil {

@@ -17,7 +17,9 @@ type Facts struct {
 	Answering int      // clusters that were seen
 	Silent    []Silent // those that do not answer, without evacuated ones
 	Nothing   bool     // all clusters answered, and none has anything of the deployment
-	HasData   bool     // the database was initialised
+	// NoWorkloads means that all clusters are reachable and none has a StatefulSet or pod of the deployment.
+	NoWorkloads bool
+	HasData     bool // the database was initialised
 
 	Promise, WhileUpdating regions.Failure
 	MayFail                regions.Exposure // now, with the replicas of silent clusters counted as down

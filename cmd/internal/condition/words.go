@@ -27,6 +27,10 @@ func sayNotInstalled(Facts) (what, next string) {
 }
 
 func sayNoQuorum(f Facts) (what, next string) {
+	if f.NoWorkloads {
+		return "the database is not running: its StatefulSets and pods were deleted in all clusters, for example by `quorate destroy`",
+			"run `quorate plan` to see how to start it again, or `quorate destroy --delete-data NAME` to delete its data too"
+	}
 	return "the database has no quorum: " + f.reasons(), f.remedy()
 }
 

@@ -292,3 +292,11 @@ func TestStorageOverrideAndChangesOfTheTopology(t *testing.T) {
 	deployed := mustBuild(t, perZone+"  locality: {zone: statefulSetPerZone}\n", "p.yaml", size)
 	assertRefusals(t, planner.Build(simulateDeployed(t, deployed).Observe(deployed.Wanted())))
 }
+
+func TestRollbackOfExpansionReportsNoStorageOverride(t *testing.T) {
+	expanded := mustBuild(t, strings.Replace(withPatches("etcd"), "100Gi", "200Gi", 1))
+	in := simulateDeployed(t, expanded).Observe(mustBuild(t, withPatches("etcd")).Wanted())
+	in.GoesBack = true
+	notes := strings.Join(planner.Build(in).Notes, "\n")
+	assert.Check(t, strings.Contains(notes, "200Gi") && !strings.Contains(notes, regions.CodeStorageOverridden), notes)
+}

@@ -29,6 +29,9 @@ func (s *Status) judge() {
 func (s *Status) facts() condition.Facts {
 	f := condition.Facts{
 		Now: s.Time, Wrong: s.Wrong, Answering: len(s.states), Nothing: s.nothingThere(), HasData: regions.HoldsData(s.topology, s.states),
+		NoWorkloads: !s.silent() && !slices.ContainsFunc(s.states, func(state regions.ClusterState) bool {
+			return len(state.StatefulSets)+len(state.Pods) > 0
+		}),
 		Promise: s.Promise, WhileUpdating: s.WhileUpdating, MayFail: s.Exposure, Certain: s.certain, Rule: weakestRule(s.Replication),
 		WayBack: s.WayOut != nil, Lost: s.goes(), NotLookedAt: s.notAsked(), Replace: roster{s}.replace(), List: roster{s}.list(),
 	}

@@ -39,6 +39,11 @@ func stateScenes() map[string]stateScene {
 			}
 		}},
 		"no-quorum": {condition.NoQuorum, func(s *scene) { s.down("use1", 0, 1, 2); s.down("usw1", 0, 1, 2) }},
+		"no-quorum-after-destroy": {condition.NoQuorum, func(s *scene) {
+			for i := range s.observed {
+				s.observed[i].State.StatefulSets, s.observed[i].State.Pods = nil, nil
+			}
+		}},
 		"no-quorum-while-evacuated": {condition.NoQuorum, func(s *scene) {
 			s.evacuated(0)
 			s.down("usw1", 0, 1, 2)
