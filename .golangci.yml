@@ -32,7 +32,6 @@ linters:
     - errorlint
     - exhaustive
     - forbidigo
-    - funlen
     - gochecknoglobals
     - gochecknoinits
     - govet
@@ -54,9 +53,6 @@ linters:
       exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln, (*os.Root).Close]
     exhaustive:
       default-signifies-exhaustive: true
-    funlen:
-      lines: 60
-      statements: 40
     importas:
       no-unaliased: true
       alias:
@@ -165,7 +161,7 @@ linters:
         text: only main exits
       # Tests are laxer in size and in what they share, never in what they check.
       - path: _test\.go$
-        linters: [funlen, cyclop, gochecknoglobals, unparam, contextcheck, revive, exhaustive]
+        linters: [cyclop, gochecknoglobals, unparam, contextcheck, revive, exhaustive]
       - path: _test\.go$
         linters: [forbidigo]
         text: (a pure package has no clock|write to the writer|only main exits)

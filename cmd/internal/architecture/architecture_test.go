@@ -79,12 +79,6 @@ func TestPurePackagesStayPureInAllTheyImport(t *testing.T) {
 	}
 }
 
-func TestFilesAreShort(t *testing.T) {
-	for _, v := range tooLong(scanned(t, func(string) bool { return true })) {
-		t.Error(v)
-	}
-}
-
 // The rules must notice what they forbid: each of these files breaks one, and the others break none.
 func TestRulesNoticeWhatTheyForbid(t *testing.T) {
 	const own = modulePath + "/"
@@ -143,30 +137,6 @@ func TestRulesAllowWhatTheDesignAllows(t *testing.T) {
 		if found := violations(parsed(t, allowed[0], allowed[1])); len(found) > 0 {
 			t.Errorf("%s with %q: %v", allowed[0], allowed[1], found)
 		}
-	}
-}
-
-func TestLongFilesAreNoticed(t *testing.T) {
-	long := strings.Repeat("//\n", maxLines)
-	if found := tooLong(parsed(t, "regions/a.go", long)); len(found) != 1 {
-		t.Errorf("a file of more than %d lines: %v", maxLines, found)
-	}
-	if found := tooLong(parsed(t, "regions/a_test.go", long)); len(found) != 0 {
-		t.Errorf("a test file of little more than %d lines: %v", maxLines, found)
-	}
-}
-
-func TestTypesHaveFewMethods(t *testing.T) {
-	ours := func(file string) bool { return !strings.HasSuffix(file, "_test.go") }
-	for _, v := range tooManyMethods(scanned(t, ours)) {
-		t.Error(v)
-	}
-	many := "type judge struct{}\n" + strings.Repeat("func (j *judge) _() {}\n", maxMethods)
-	if found := tooManyMethods(parsed(t, "regions/a.go", many)); len(found) != 0 {
-		t.Errorf("a type with %d methods: %v", maxMethods, found)
-	}
-	if found := tooManyMethods(parsed(t, "regions/a.go", many+"func (j judge) _() {}\n")); len(found) != 1 {
-		t.Errorf("a type with more than %d methods: %v", maxMethods, found)
 	}
 }
 

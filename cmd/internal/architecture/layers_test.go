@@ -83,6 +83,7 @@ func layers() []layer {
 		{"docs/schema", pure, nil},
 		{"cmd/quorate", command, []string{"cmd/internal/cli"}},
 		{"cmd/internal/architecture", support, nil},
+		{"cmd/devtools/*", support, []string{"..."}},
 		{"cmd/internal/e2e/...", support, []string{"..."}},
 		{"cmd/internal/bench", support, []string{"..."}},
 		{"cmd/internal/border", command, nil},

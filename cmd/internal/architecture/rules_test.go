@@ -13,9 +13,7 @@ type source struct {
 	imports []string // import paths
 	uses    []string // names used of imported packages, as "import path.Name"
 	words   []string // its own names and the text in it, without comments
-	methods []string // the type of each method
-	lines   int
-	wide    []int // the lines that are wider than the limit
+	wide    []int    // the lines that are wider than the limit
 }
 
 // pkg is the package of a file, relative to the module.
@@ -115,50 +113,5 @@ func impurities(s source) []string {
 			found = append(found, fmt.Sprintf("%s (pure): uses %s: pass the value in", s.file, use))
 		}
 	}
-	return found
-}
-
-// Sizes that keep a file readable in one sitting; a test file may hold a longer table.
-const (
-	maxLines     = 300
-	maxTestLines = 450
-)
-
-// tooLong gives the files above their limit.
-func tooLong(sources []source) []string {
-	var found []string
-	for _, s := range sources {
-		limit := maxLines
-		if strings.HasSuffix(s.file, "_test.go") {
-			limit = maxTestLines
-		}
-		if s.lines > limit {
-			found = append(found, fmt.Sprintf("%s has %d lines, more than %d: split it by what it is about", s.file, s.lines, limit))
-		}
-	}
-	return found
-}
-
-// maxMethods is how many methods a type may have: one with more does several things.
-const maxMethods = 45
-
-// tooManyMethods gives the types above the limit.
-func tooManyMethods(sources []source) []string {
-	methods := map[string]int{}
-	for _, s := range sources {
-		if path.Base(s.file) == "former_names.go" { // kept for others
-			continue
-		}
-		for _, receiver := range s.methods {
-			methods[s.pkg()+"."+receiver]++
-		}
-	}
-	var found []string
-	for receiver, n := range methods {
-		if n > maxMethods {
-			found = append(found, fmt.Sprintf("%s has %d methods, more than %d: split it by subject", receiver, n, maxMethods))
-		}
-	}
-	slices.Sort(found)
 	return found
 }

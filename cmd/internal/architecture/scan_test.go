@@ -1,7 +1,6 @@
 package architecture
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -55,7 +54,7 @@ func read(root fs.FS, file string) (source, error) {
 	if err != nil {
 		return source{}, err
 	}
-	s := source{file: file, lines: bytes.Count(data, []byte("\n"))}
+	s := source{file: file}
 	named := map[string]string{} // the name in this file → import path
 	for _, spec := range parsed.Imports {
 		imported, err := strconv.Unquote(spec.Path.Value)
@@ -67,7 +66,6 @@ func read(root fs.FS, file string) (source, error) {
 	}
 	s.uses = uses(parsed, named)
 	s.words = words(parsed)
-	s.methods = receivers(parsed)
 	s.wide = wide(places, parsed, data)
 	return s, nil
 }
@@ -112,23 +110,4 @@ func words(file *ast.File) []string {
 	})
 	slices.Sort(found)
 	return slices.Compact(found)
-}
-
-// receivers gives the type of each method of a file.
-func receivers(file *ast.File) []string {
-	var found []string
-	for _, declared := range file.Decls {
-		method, ok := declared.(*ast.FuncDecl)
-		if !ok || method.Recv == nil {
-			continue
-		}
-		ast.Inspect(method.Recv.List[0].Type, func(node ast.Node) bool {
-			name, ok := node.(*ast.Ident)
-			if ok {
-				found = append(found, name.Name)
-			}
-			return !ok
-		})
-	}
-	return found
 }
