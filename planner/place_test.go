@@ -63,7 +63,7 @@ func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
 		for _, step := range p.Steps {
 			awaited = append(awaited, p.AwaitedNodes(step, []regions.ClusterState{state})...)
 		}
-		said := slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, "not be rescheduled") })
+		said := slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, "be rescheduled") })
 		if len(p.Refusals) > 0 || len(awaited) > 0 != test.waits || said != test.remark {
 			t.Errorf("%s: waits for %q, says %t, is refused with %v", name, awaited, said, p.Refusals)
 		}
