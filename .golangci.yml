@@ -93,7 +93,7 @@ linters:
       rules:
         pure:
           list-mode: lax
-          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/manifest/*.go", "!$test"]
+          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/{manifest,survival}/*.go", "!$test"]
           deny:
             - {pkg: os$, desc: pure packages take an fs.FS}
             - {pkg: os/exec, desc: pure packages start no process}
@@ -117,6 +117,11 @@ linters:
             - {pkg: quorate.dev/quorate/dns, desc: "imports point down: regions is the bottom"}
             - {pkg: quorate.dev/quorate/kustomize, desc: "imports point down: regions is the bottom"}
             - {pkg: quorate.dev/quorate/planner, desc: "imports point down: regions is the bottom"}
+        survival:
+          list-mode: lax
+          files: ["${config-path}/internal/survival/*.go", "!$test"]
+          deny:
+            - {pkg: quorate.dev/quorate, desc: the fault tolerance calculation imports no other package of this module}
         dns:
           list-mode: lax
           files: ["${config-path}/dns/**", "!$test"]
@@ -153,7 +158,7 @@ linters:
     generated: strict
     rules:
       # The clock is forbidden where the core must be pure, not where it is read to be passed in.
-      - path-except: ^(regions|dns|kustomize|planner)/[^/]+\.go$
+      - path-except: ^(regions|dns|kustomize|planner|internal/survival)/[^/]+\.go$
         linters: [forbidigo]
         text: a pure package has no clock
       - path: ^cmd/(quorate|sandbox|internal/times|internal/e2e/certmanager)/(.*/)?main\.go$

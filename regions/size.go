@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/survival"
 )
 
 // Limits of a topology. Every step of a run reads all clusters, so its work grows with replicas times clusters
@@ -11,7 +13,7 @@ import (
 // before they are planned.
 const (
 	maxClusters      = 200
-	maxTotalReplicas = 10000
+	maxTotalReplicas = survival.MaxTotalReplicas
 	maxPoolReplicas  = 1000
 )
 
@@ -56,6 +58,3 @@ func behind(n *yaml.Node) *yaml.Node {
 	}
 	return n
 }
-
-// Possible reports whether a topology can have a replica with such a number. Others may name any.
-func (id ReplicaID) Possible() bool { return id.Ordinal < maxTotalReplicas }

@@ -1,6 +1,10 @@
 package regions
 
-import "fmt"
+import (
+	"fmt"
+
+	"quorate.dev/quorate/internal/survival"
+)
 
 // promiseHint says why a promise is not kept, and what would keep it.
 type promiseHint struct{ checker }
@@ -15,7 +19,7 @@ func (c promiseHint) reason(l Layout, want Failure) string {
 			return fmt.Sprintf("cluster %q lists no availability zones", shorten(m.ID.Cluster))
 		}
 	}
-	n := newPlacement(l).voters
+	n := survival.GroupSize(l)
 	return fmt.Sprintf("a quorum needs %d of the %d voters, but the loss of one %s could leave fewer than %d", n/2+1, n, want, n/2+1)
 }
 

@@ -42,7 +42,8 @@ func layers() []layer {
 		{"atomicfile", adapter, nil},
 
 		{"regions/addresses", pure, nil},
-		{"regions", pure, []string{"kustomize/profiles", "regions/addresses"}},
+		{"internal/survival", pure, nil},
+		{"regions", pure, []string{"kustomize/profiles", "regions/addresses", "internal/survival"}},
 		{"regions/edit", pure, []string{"regions"}},
 		{"regions/discover", pure, []string{"regions", "regions/addresses"}},
 		{"regions/certificates", pure, []string{"regions", "kustomize/profiles"}},

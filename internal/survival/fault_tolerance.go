@@ -1,4 +1,4 @@
-package regions
+package survival
 
 // Failure is the loss of one whole failure domain: any one node, zone or region.
 type Failure string

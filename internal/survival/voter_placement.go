@@ -1,4 +1,4 @@
-package regions
+package survival
 
 import (
 	"slices"
@@ -32,6 +32,9 @@ func newPlacement(l Layout) *placement {
 	}
 	return p
 }
+
+// GroupSize returns N, the number of voters in each quorum group of the layout.
+func GroupSize(l Layout) int { return newPlacement(l).voters }
 
 // homeVoters returns how many of n voters the promise allows in one region.
 func homeVoters(n int, promise Failure) int {
