@@ -93,7 +93,7 @@ linters:
       rules:
         pure:
           list-mode: lax
-          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/{manifest,survival}/*.go", "!$test"]
+          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/{hooks,manifest,survival}/*.go", "!$test"]
           deny:
             - {pkg: os$, desc: pure packages take an fs.FS}
             - {pkg: os/exec, desc: pure packages start no process}
@@ -122,6 +122,12 @@ linters:
           files: ["${config-path}/internal/survival/*.go", "!$test"]
           deny:
             - {pkg: quorate.dev/quorate, desc: the fault tolerance calculation imports no other package of this module}
+        hooks:
+          list-mode: lax
+          files: ["${config-path}/internal/hooks/*.go", "!$test"]
+          allow: [quorate.dev/quorate/internal/survival]
+          deny:
+            - {pkg: quorate.dev/quorate, desc: "imports point down: only internal/survival is below hooks"}
         dns:
           list-mode: lax
           files: ["${config-path}/dns/**", "!$test"]
@@ -158,7 +164,7 @@ linters:
     generated: strict
     rules:
       # The clock is forbidden where the core must be pure, not where it is read to be passed in.
-      - path-except: ^(regions|dns|kustomize|planner|internal/survival)/[^/]+\.go$
+      - path-except: ^(regions|dns|kustomize|planner|internal/hooks|internal/survival)/[^/]+\.go$
         linters: [forbidigo]
         text: a pure package has no clock
       - path: ^cmd/(quorate|sandbox|internal/times|internal/e2e/certmanager)/(.*/)?main\.go$

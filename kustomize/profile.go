@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/profiles"
 	"quorate.dev/quorate/regions"
 )
@@ -66,53 +67,6 @@ func (p Profile) Plain() Profile {
 		return p
 	}
 	return *p.plain
-}
-
-// Hooks are the commands for operating a database. A hook is nil if the database does not need it.
-type Hooks struct {
-	// Init initialises the database, once ever, on the replica of seed slot 0.
-	Init *Hook `yaml:"init"`
-	// ClusterID reads the ID that the database gave itself.
-	ClusterID *Hook `yaml:"clusterID"`
-	// Who reads which member of which database answers at {host}, which need not be the replica in which it runs. It only reads, so it is
-	// not part of the definition that a saved plan was made with.
-	Who *Hook `yaml:"who" json:"-"`
-	// Gate checks whether the database is healthy and complete, before the next replica is touched.
-	Gate *Gate `yaml:"gate"`
-	// Handover moves leadership away from a replica before it restarts.
-	Handover *Handover `yaml:"handover"`
-	// Replication reads and sets the number of voters that the data has.
-	Replication *Replication `yaml:"replication"`
-	// Placement counts the ranges that depend on one region. It only reads, like Who.
-	Placement *Placement `yaml:"placement" json:"-"`
-	// Voters says how many members vote, for a database with a single group.
-	Voters *Voters `yaml:"voters"`
-	// Backup reads when the latest backup ended, in seconds since 1970. It finds no value if there is no backup.
-	Backup *Hook `yaml:"backup"`
-	// Serves asks for something that only a database with a quorum answers, and changes nothing.
-	Serves *Hook `yaml:"serves"`
-	// NoQuorum succeeds if the replica itself says that it has no quorum, and changes nothing.
-	NoQuorum *Hook `yaml:"noQuorum"`
-	// Stores says how full the disks are, if the database replaces missing copies of its data.
-	Stores *Stores `yaml:"stores"`
-	// Space says how large the data of each member is, if the database has a limit of its own.
-	Space *Space `yaml:"space" json:",omitempty"`
-	// Connects opens a connection to {port} of the host {target}, and says whether that worked.
-	Connects *Hook `yaml:"connects"`
-	// Audit writes data and reads it back, for drills that are allowed to write.
-	Audit *Audit `yaml:"audit"`
-}
-
-// Setting is a setting of the database whose default does not suit clusters of pods.
-type Setting struct {
-	// Name is what the database calls it, Before its default, and After the value that quorate gives it. These are for people, as
-	// plans show them, so they are not part of the definition that a saved plan was made with.
-	Name   string `yaml:"name" json:"-"`
-	Before string `yaml:"before" json:"-"`
-	After  string `yaml:"after" json:"-"`
-	// Show reads the value as long as it is the default. It finds no value once somebody has changed it.
-	Show Hook `yaml:"show"`
-	Set  Hook `yaml:"set"`
 }
 
 // BringsManifests reports whether the profile has manifests of its own. Otherwise the topology names the user's base.
@@ -198,7 +152,11 @@ func readProfile(dir fs.FS, place string, how reach) (Profile, error) {
 		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, withoutGoTypes(err))
 	}
 	p.manifests = dir
-	if err := p.check(); err != nil {
+	definition := hooks.Definition{
+		Name: p.Name, Model: p.Model, SeedPort: p.SeedPort, Members: p.Members, Upgrade: p.Upgrade, Hooks: p.Hooks, Settings: p.Settings,
+		Client: p.Client, Shadowing: p.Shadowing,
+	}
+	if err := asError(multierror.Append(nil, definition.Validate()...)); err != nil {
 		return Profile{}, fmt.Errorf("invalid profile %s: %w", place, err)
 	}
 	return p, nil
@@ -214,74 +172,4 @@ func withoutGoTypes(err error) error {
 		return err
 	}
 	return errors.New(fieldNotFound.ReplaceAllString(strings.Join(mismatch.Errors, "\n"), `unknown field "$1"`))
-}
-
-// check reports everything that is wrong with a decoded profile.
-func (p Profile) check() error {
-	var all *multierror.Error
-	if p.Name == "" {
-		all = multierror.Append(all, errors.New("the field \"name\" is missing"))
-	}
-	if p.Model == "" {
-		all = multierror.Append(all, errors.New("the field \"model\" is missing"))
-	}
-	for place, h := range map[string]*Hook{"hooks.init": p.Hooks.Init, "hooks.serves": p.Hooks.Serves, "hooks.noQuorum": p.Hooks.NoQuorum} {
-		if h != nil {
-			all = multierror.Append(all, h.check(place, p.SeedPort)...)
-		}
-	}
-	for place, h := range map[string]*Hook{"hooks.clusterID": p.Hooks.ClusterID, "hooks.backup": p.Hooks.Backup, "hooks.who": p.Hooks.Who} {
-		if h == nil {
-			continue
-		}
-		all = multierror.Append(all, h.check(place, p.SeedPort)...)
-		if h.Value == "" {
-			all = multierror.Append(all, errors.New(place+": the field \"value\" is missing"))
-		}
-	}
-	all = multierror.Append(all, p.Shadowing.check("shadowing", p.SeedPort)...)
-	if g := p.Hooks.Gate; g != nil {
-		all = multierror.Append(all, g.check("hooks.gate", p.SeedPort)...)
-	}
-	if h := p.Hooks.Handover; h != nil {
-		all = multierror.Append(all, h.check("hooks.handover", p.SeedPort)...)
-	}
-	if r := p.Hooks.Replication; r != nil {
-		all = multierror.Append(all, r.check("hooks.replication", p.SeedPort)...)
-	}
-	if v := p.Hooks.Voters; v != nil {
-		all = multierror.Append(all, v.check("hooks.voters", p.SeedPort)...)
-	}
-	all = multierror.Append(all, p.Hooks.checkDrills(p.SeedPort)...)
-	all = multierror.Append(all, p.Hooks.checkPlacement(p.SeedPort)...)
-	if p.Client != nil && len(p.Client.Argv) == 0 {
-		all = multierror.Append(all, errors.New("client.argv is empty"))
-	}
-	for i, setting := range p.Settings {
-		place := fmt.Sprintf("settings[%d]", i)
-		all = multierror.Append(all, setting.Show.check(place+".show", p.SeedPort)...)
-		all = multierror.Append(all, setting.Set.check(place+".set", p.SeedPort)...)
-	}
-	all = multierror.Append(all, p.Members.check("members", p.SeedPort)...)
-	all = multierror.Append(all, p.Upgrade.check("upgrade", p.SeedPort)...)
-	return asError(all)
-}
-
-// checkDrills checks the hooks for taking a region away on purpose, for measuring the effect, and for the room that is left.
-func (h Hooks) checkDrills(port int) []error {
-	const anyPort = 1 // not the profile's own, which may have none
-	var errs []error
-	if h.Stores != nil {
-		errs = append(errs, h.Stores.check("hooks.stores", port)...)
-	}
-	if h.Space != nil {
-		errs = append(errs, h.Space.check("hooks.space", port)...)
-	}
-	if h.Connects != nil {
-		errs = append(errs, h.Connects.checkAbout("hooks.connects", anyPort)...)
-	}
-	if h.Audit != nil {
-		errs = append(errs, h.Audit.check("hooks.audit", port)...)
-	}
-	return errs
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/regions"
 )
 
@@ -217,7 +218,7 @@ func replicaNames(t *regions.Topology) []string {
 func joinReplicas(names []string, form string, port int) string {
 	out := make([]string, len(names))
 	for i, name := range names {
-		out[i] = expand(form, name, port)
+		out[i] = hooks.ExpandPlaceholders(form, name, port)
 	}
 	return strings.Join(out, ",")
 }

@@ -50,9 +50,10 @@ func layers() []layer {
 		{"regions/kube", adapter, []string{"regions", "regions/addresses", "regions/discover"}},
 		{"regions/reach", adapter, nil},
 
+		{"internal/hooks", pure, []string{"internal/survival"}},
 		{"kustomize/profiles", pure, nil},
 		{"internal/manifest", pure, []string{"regions", "kustomize/profiles", "kustomize/startup"}},
-		{"kustomize", pure, []string{"regions", "regions/certificates", "kustomize/profiles", "internal/manifest"}},
+		{"kustomize", pure, []string{"regions", "regions/certificates", "kustomize/profiles", "internal/hooks", "internal/manifest"}},
 		{"kustomize/answers", pure, []string{"regions", "kustomize"}},
 		{"kustomize/lint", pure, []string{"regions", "kustomize", "kustomize/profiles"}},
 		{"kustomize/startup", pure, []string{"kustomize/profiles"}},

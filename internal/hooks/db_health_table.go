@@ -1,4 +1,4 @@
-package kustomize
+package hooks
 
 import (
 	"fmt"
@@ -91,7 +91,9 @@ func (w *WhileFull) check(place string, t Table) []error {
 func (t Table) Command(host string, port int) []string { return expandAll(t.Argv, host, port) }
 
 // Expected returns the value of column Key for the replica with that stable name.
-func (t Table) Expected(host string, port int) string { return expand(t.KeyValue, host, port) }
+func (t Table) Expected(host string, port int) string {
+	return ExpandPlaceholders(t.KeyValue, host, port)
+}
 
 // TimeoutDuration returns Timeout, which is valid in a profile from LoadProfile.
 func (t Table) TimeoutDuration() time.Duration { return mustDuration(t.Timeout) }

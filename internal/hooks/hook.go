@@ -1,4 +1,4 @@
-package kustomize
+package hooks
 
 import (
 	"errors"
@@ -63,7 +63,7 @@ func checkDuration(place, value string) []error {
 }
 
 func checkPlaceholders(place, s string, port int) []error {
-	rest := expand(s, "", 0)
+	rest := ExpandPlaceholders(s, "", 0)
 	if strings.ContainsAny(rest, "{}") {
 		return []error{fmt.Errorf("%s: %q has a placeholder other than {host}, {pod}, {cluster} and {port}", place, s)}
 	}
@@ -76,12 +76,13 @@ func checkPlaceholders(place, s string, port int) []error {
 func expandAll(argv []string, host string, port int) []string {
 	out := make([]string, len(argv))
 	for i, arg := range argv {
-		out[i] = expand(arg, host, port)
+		out[i] = ExpandPlaceholders(arg, host, port)
 	}
 	return out
 }
 
-func expand(s, host string, port int) string {
+// ExpandPlaceholders replaces {host}, {pod}, {cluster} and {port} in s. See Hook for their meaning.
+func ExpandPlaceholders(s, host string, port int) string {
 	if !strings.Contains(s, "{") {
 		return s
 	}

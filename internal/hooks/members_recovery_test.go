@@ -1,14 +1,15 @@
-package kustomize_test
+package hooks_test
 
 import (
 	"testing"
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize"
 )
 
-func etcdRecovery(t *testing.T) kustomize.Recovery {
+func etcdRecovery(t *testing.T) hooks.Recovery {
 	t.Helper()
 	profile, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)

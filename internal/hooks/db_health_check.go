@@ -1,4 +1,4 @@
-package kustomize
+package hooks
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package kustomize
+package hooks
 
 import (
 	"errors"
@@ -46,7 +46,9 @@ func (t MemberTable) check(place string, port int) []error {
 func (m Members) CanRemove() bool { return m.List != nil && m.PreRemove != nil }
 
 // Entry returns how a list of members names the replica with that stable name.
-func (m Members) Entry(host string, port int) string { return expand(m.ListedAs, host, port) }
+func (m Members) Entry(host string, port int) string {
+	return ExpandPlaceholders(m.ListedAs, host, port)
+}
 
 // Later reports whether a command that changes members has printed that it is too early for it.
 func (m Members) Later(output string) bool {

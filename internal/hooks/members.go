@@ -1,4 +1,4 @@
-package kustomize
+package hooks
 
 import (
 	"errors"
@@ -60,10 +60,12 @@ type Address struct {
 }
 
 // Name returns the database's name for the replica with that stable name.
-func (a Address) Name(host string, port int) string { return expand(a.KeyValue, host, port) }
+func (a Address) Name(host string, port int) string {
+	return ExpandPlaceholders(a.KeyValue, host, port)
+}
 
 // Wanted returns the address at which the others should find the replica with that stable name.
-func (a Address) Wanted(host string, port int) string { return expand(a.Value, host, port) }
+func (a Address) Wanted(host string, port int) string { return ExpandPlaceholders(a.Value, host, port) }
 
 func (a Address) check(place string, port int) []error {
 	errs := append(a.Ask.check(place+".ask", port), a.Change.checkAbout(place+".change", port)...)
@@ -79,7 +81,8 @@ func (m Members) Listed(podTemplate map[string]any) (members []string, found boo
 	if m.ListedIn == "" {
 		return nil, false
 	}
-	list, _ := field(podTemplate, "spec", "containers").([]any)
+	spec, _ := podTemplate["spec"].(map[string]any)
+	list, _ := spec["containers"].([]any)
 	for _, c := range list {
 		container, _ := c.(map[string]any)
 		for _, key := range []string{"command", "args"} {

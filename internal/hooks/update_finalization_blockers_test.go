@@ -1,4 +1,4 @@
-package kustomize
+package hooks_test
 
 import (
 	"errors"
@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/kustomize"
 )
 
 // TestObstacles: the answers have the columns of CockroachDB's client (pkg/cli/node.go) and the values of its licence metric
 // (pkg/server/license).
 func TestObstacles(t *testing.T) {
 	t.Parallel()
-	p, err := LoadProfile("cockroachdb")
+	p, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)
 	const nodes = `id,address,sql_address,build,started_at,updated_at,locality,is_available,is_live
 1,a:26257,a:26257,v25.4.1,2026-01-02 03:03:05 +0000 UTC,2026-01-02 03:04:05 +0000 UTC,"region=eu,zone=a",true,true
@@ -40,7 +42,7 @@ func TestObstacles(t *testing.T) {
 // could not come back.
 func TestNodeThatIsAwayIsNoObstacle(t *testing.T) {
 	t.Parallel()
-	p, err := LoadProfile("cockroachdb")
+	p, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)
 	const nodes = `id,address,sql_address,build,started_at,updated_at,locality,is_available,is_live
 1,bank-0.use1.bank.example.com:26257,a:26257,v25.4.1,2026-01-02 03:03:05 +0000 UTC,2026-01-02 03:04:05 +0000 UTC,"region=us,zone=a",true,true
@@ -58,7 +60,7 @@ func TestNodeThatIsAwayIsNoObstacle(t *testing.T) {
 // question. A setting that was added later is not missed.
 func TestObstaclesThatCannotBeAskedFor(t *testing.T) {
 	t.Parallel()
-	p, err := LoadProfile("cockroachdb")
+	p, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)
 	for text, want := range map[string]int{
 		`exit 1: ERROR: relation "crdb_internal.node_metrics" does not exist`:               4,
