@@ -112,7 +112,7 @@ linters:
         regions:
           list-mode: lax
           files: ["${config-path}/regions/**", "!$test"]
-          allow: [quorate.dev/quorate/kustomize/profiles] # it imports nothing of the project
+          allow: [quorate.dev/quorate/kustomize/profiles] # it imports only internal/hooks
           deny:
             - {pkg: quorate.dev/quorate/dns, desc: "imports point down: regions is the bottom"}
             - {pkg: quorate.dev/quorate/kustomize, desc: "imports point down: regions is the bottom"}

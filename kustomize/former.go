@@ -8,40 +8,42 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/hooks"
 )
 
 // Released versions hashed a profile as the JSON of its Go struct, which includes how its commands connect to the database. That JSON is
 // kept in the profile's directory former/, with placeholders for the parts that depend on the topology. A newer profile has no such files.
 
 // formerDigest returns the digest that commit 15f7125 wrote into saved plans for this profile, or "" if the profile did not exist.
-func formerDigest(dir fs.FS, how reach) (string, error) {
-	text, err := readFormerDefinition(dir, "former", reach{certificates: how.certificates})
+func formerDigest(dir fs.FS, how hooks.ConnectionOptions) (string, error) {
+	text, err := readFormerDefinition(dir, "former", hooks.ConnectionOptions{CertDir: how.CertDir})
 	if text == "" {
 		return "", err
 	}
-	return hashText(strings.NewReplacer("@advertised@", how.advertised, "/@certificates@", how.certificates).Replace(text)), nil
+	return hashText(strings.NewReplacer("@advertised@", how.AdvertisedScheme, "/@certificates@", how.CertDir).Replace(text)), nil
 }
 
 // releasedDigest is formerDigest for commit 94c3d5b9, whose definition contains the digest of 15f7125.
-func releasedDigest(dir fs.FS, how reach, former string) (string, error) {
+func releasedDigest(dir fs.FS, how hooks.ConnectionOptions, former string) (string, error) {
 	text, err := readFormerDefinition(dir, "former/94c3d5b9", how)
 	if text == "" {
 		return "", err
 	}
-	pairs := []string{"@15f7125@", former, "@advertised@", how.advertised}
-	for _, name := range slices.Sorted(maps.Keys(how.files)) {
-		pairs = append(pairs, "/@certificates@/"+name, how.files[name])
+	pairs := []string{"@15f7125@", former, "@advertised@", how.AdvertisedScheme}
+	for _, name := range slices.Sorted(maps.Keys(how.CertFiles)) {
+		pairs = append(pairs, "/@certificates@/"+name, how.CertFiles[name])
 	}
-	return hashText(strings.NewReplacer(append(pairs, "/@certificates@", how.certificates)...).Replace(text)), nil
+	return hashText(strings.NewReplacer(append(pairs, "/@certificates@", how.CertDir)...).Replace(text)), nil
 }
 
 // readFormerDefinition returns the most specific variant of a definition. A variant is missing if it equals a less specific one.
-func readFormerDefinition(dir fs.FS, version string, how reach) (string, error) {
+func readFormerDefinition(dir fs.FS, version string, how hooks.ConnectionOptions) (string, error) {
 	variants := []string{"plain"}
-	if how.certificates != "" {
+	if how.CertDir != "" {
 		variants = []string{"secure", "plain"}
 	}
-	if how.userBase {
+	if how.UserBase {
 		variants = slices.Insert(variants, 0, variants[0]+"-base")
 	}
 	for _, variant := range variants {

@@ -1,16 +1,12 @@
 package kustomize
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/go-multierror"
-	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/hooks"
 	"quorate.dev/quorate/kustomize/profiles"
@@ -82,7 +78,9 @@ func (p Profile) BringsManifests() bool {
 func ProfileNames() []string { return profiles.Names() }
 
 // LoadProfile reads a built-in profile. The error names the existing profiles.
-func LoadProfile(name string) (Profile, error) { return loadProfile(name, reach{advertised: "http"}) }
+func LoadProfile(name string) (Profile, error) {
+	return loadProfile(name, hooks.ConnectionOptions{AdvertisedScheme: "http"})
+}
 
 // ProfileOf returns the profile of a topology, with commands that connect to the database as the topology requires: with
 // certificates or without. The address to listen on is fixed too, so that it stays the same when the topology is rendered
@@ -97,11 +95,11 @@ func ProfileOf(t *regions.Topology) (Profile, error) {
 }
 
 func connectedProfile(t *regions.Topology) (Profile, error) {
-	how := reach{advertised: "http"}
+	how := hooks.ConnectionOptions{AdvertisedScheme: "http"}
 	if t.Secure() {
 		how = reachOf(t)
 	}
-	how.userBase = t.Spec.Base != ""
+	how.UserBase = t.Spec.Base != ""
 	p, err := loadProfile(t.Spec.Profile, how)
 	if err != nil || !t.Secure() || regions.RequiresCertificates(t) {
 		return p, err
@@ -111,7 +109,21 @@ func connectedProfile(t *regions.Topology) (Profile, error) {
 	return p, err
 }
 
-func loadProfile(name string, how reach) (Profile, error) {
+// reachOf returns how commands reach replicas that have certificates.
+func reachOf(t *regions.Topology) hooks.ConnectionOptions {
+	how := hooks.ConnectionOptions{CertDir: strings.TrimSuffix(t.CertificatesDirectory(), "/"), AdvertisedScheme: scheme(t)}
+	facts, _ := profiles.Of(t.Spec.Profile)
+	for _, issued := range facts.Certificates.Issued {
+		if own := t.Spec.TLS.Files; own != nil && !issued.Server {
+			how.CertFiles = map[string]string{
+				facts.Certificates.Trusted: own.CA, issued.File + ".crt": own.Cert, issued.File + ".key": own.Key,
+			}
+		}
+	}
+	return how
+}
+
+func loadProfile(name string, how hooks.ConnectionOptions) (Profile, error) {
 	for _, known := range ProfileNames() {
 		if known != name {
 			continue
@@ -136,40 +148,24 @@ func loadProfile(name string, how reach) (Profile, error) {
 }
 
 // readProfile decodes and checks dir/profile.yaml. place is the name of dir in errors.
-func readProfile(dir fs.FS, place string, how reach) (Profile, error) {
+func readProfile(dir fs.FS, place string, how hooks.ConnectionOptions) (Profile, error) {
 	place = path.Join(place, "profile.yaml")
 	data, err := fs.ReadFile(dir, "profile.yaml")
 	if err != nil {
 		return Profile{}, fmt.Errorf("cannot read %s: %w", place, err)
 	}
-	if data, err = connect(data, how); err != nil {
+	definition, err := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.Running](data, how)
+	if err != nil {
 		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, err)
-	}
-	var p Profile
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	dec.KnownFields(true)
-	if err := dec.Decode(&p); err != nil {
-		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, withoutGoTypes(err))
-	}
-	p.manifests = dir
-	definition := hooks.Definition{
-		Name: p.Name, Model: p.Model, SeedPort: p.SeedPort, Members: p.Members, Upgrade: p.Upgrade, Hooks: p.Hooks, Settings: p.Settings,
-		Client: p.Client, Shadowing: p.Shadowing,
 	}
 	if err := asError(multierror.Append(nil, definition.Validate()...)); err != nil {
 		return Profile{}, fmt.Errorf("invalid profile %s: %w", place, err)
 	}
-	return p, nil
-}
-
-// fieldNotFound matches the YAML decoder's error for an unknown field, which prints a Go type.
-var fieldNotFound = regexp.MustCompile(`field (.+) not found in type .*`)
-
-// withoutGoTypes rewords the YAML decoder's errors about unknown fields, and drops its heading.
-func withoutGoTypes(err error) error {
-	mismatch, ok := errors.AsType[*yaml.TypeError](err)
-	if !ok {
-		return err
-	}
-	return errors.New(fieldNotFound.ReplaceAllString(strings.Join(mismatch.Errors, "\n"), `unknown field "$1"`))
+	return Profile{
+		Name: definition.Name, Formerly: definition.Formerly, Model: definition.Model, Container: definition.Container,
+		Ports: definition.Ports, SeedPort: definition.SeedPort, DefaultVoters: definition.DefaultVoters, Members: definition.Members,
+		FixedFlags: definition.FixedFlags, FixedVariables: definition.FixedVariables, Upgrade: definition.Upgrade,
+		Hooks: definition.Hooks, Settings: definition.Settings, Client: definition.Client, Shadowing: definition.Shadowing,
+		Certificates: definition.Certificates, Topology: definition.Topology, Running: definition.Running, manifests: dir,
+	}, nil
 }

@@ -2,13 +2,18 @@ package kustomize
 
 import (
 	"fmt"
+	"io/fs"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
 
+	"gotest.tools/v3/assert"
 	"gotest.tools/v3/golden"
 
+	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/kustomize/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -128,8 +133,25 @@ func TestBadProfiles(t *testing.T) {
 	}
 	var said strings.Builder
 	for _, test := range tests {
-		_, err := readProfile(fstest.MapFS{"profile.yaml": {Data: []byte(test.yaml)}}, "p", reach{})
+		_, err := readProfile(fstest.MapFS{"profile.yaml": {Data: []byte(test.yaml)}}, "p", hooks.ConnectionOptions{})
 		fmt.Fprintf(&said, "%s: %s\n", test.name, strings.TrimSpace(fmt.Sprint(err)))
 	}
 	golden.Assert(t, said.String(), "errors-profiles.golden")
+}
+
+// Profile is copied field by field from the decoded definition, and a field that was missed would silently be unset.
+func TestProfileHasEveryDecodedField(t *testing.T) {
+	for _, name := range ProfileNames() {
+		dir, err := fs.Sub(profiles.FS(), name)
+		assert.NilError(t, err)
+		data, err := fs.ReadFile(dir, "profile.yaml")
+		assert.NilError(t, err)
+		definition, err := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.Running](data, hooks.ConnectionOptions{})
+		assert.NilError(t, err)
+		profile, err := readProfile(dir, name, hooks.ConnectionOptions{})
+		assert.NilError(t, err)
+		for field, want := range reflect.ValueOf(definition).Fields() {
+			assert.DeepEqual(t, reflect.ValueOf(profile).FieldByName(field.Name).Interface(), want.Interface())
+		}
+	}
 }

@@ -1,27 +1,71 @@
 package hooks
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/survival"
 )
 
-// Definition has the fields of a profile that Validate checks.
-type Definition struct {
-	Name      string
-	Model     survival.Model
-	SeedPort  int
-	Members   Members
-	Upgrade   Upgrade
-	Hooks     Hooks
-	Settings  []Setting
-	Client    *Client
-	Shadowing *Shadowing
+// Definition is a decoded profile.yaml, from which both kustomize.Profile and profiles.Facts are built. kustomize.Profile documents
+// the fields.
+//
+// C, T and R are the Certificates, Topology and Running types of package kustomize/profiles. They are type parameters because that
+// package imports this one.
+type Definition[C, T, R any] struct {
+	Name           string                   `yaml:"name"`
+	Formerly       []string                 `yaml:"formerly"`
+	Model          survival.Model           `yaml:"model"`
+	Container      string                   `yaml:"container"`
+	Ports          map[string]int           `yaml:"ports"`
+	SeedPort       int                      `yaml:"seedPort"`
+	DefaultVoters  map[survival.Failure]int `yaml:"defaultVoters"`
+	Members        Members                  `yaml:"members"`
+	FixedFlags     []string                 `yaml:"fixedFlags"`
+	FixedVariables []string                 `yaml:"fixedVariables"`
+	Upgrade        Upgrade                  `yaml:"upgrade"`
+	Hooks          Hooks                    `yaml:"hooks"`
+	Settings       []Setting                `yaml:"settings"`
+	Client         *Client                  `yaml:"client"`
+	Shadowing      *Shadowing               `yaml:"shadowing"`
+	Certificates   C                        `yaml:"certificates"`
+	Topology       T                        `yaml:"topology"`
+	Running        R                        `yaml:"running"`
+}
+
+// Decode decodes the content of a profile.yaml, with commands that connect to the database as opts specifies. It rejects unknown
+// fields. Call Validate on the result before using its commands.
+func Decode[C, T, R any](data []byte, opts ConnectionOptions) (Definition[C, T, R], error) {
+	var d Definition[C, T, R]
+	data, err := connect(data, opts)
+	if err != nil {
+		return d, err
+	}
+	dec := yaml.NewDecoder(bytes.NewReader(data))
+	dec.KnownFields(true)
+	err = dec.Decode(&d)
+	return d, withoutGoTypes(err)
+}
+
+// fieldNotFound matches the YAML decoder's error for an unknown field, which prints a Go type.
+var fieldNotFound = regexp.MustCompile(`field (.+) not found in type .*`)
+
+// withoutGoTypes rewords the YAML decoder's errors about unknown fields, and drops its heading.
+func withoutGoTypes(err error) error {
+	mismatch, ok := errors.AsType[*yaml.TypeError](err)
+	if !ok {
+		return err
+	}
+	return errors.New(fieldNotFound.ReplaceAllString(strings.Join(mismatch.Errors, "\n"), `unknown field "$1"`))
 }
 
 // Validate returns every error in the definition.
-func (d Definition) Validate() []error {
+func (d Definition[C, T, R]) Validate() []error {
 	var errs []error
 	if d.Name == "" {
 		errs = append(errs, errors.New("the field \"name\" is missing"))

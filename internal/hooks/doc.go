@@ -2,8 +2,8 @@
 // transfer, upgrades and queries. It validates their definitions, builds their argument vectors and extracts single values from
 // their output.
 //
-// Start with Hook in hook.go, which is one command, and Hooks in hooks.go, which lists the commands by purpose. Definition, in
-// definition.go, validates a whole profile.
+// Start with Hook in hook.go, which is one command, and Hooks in hooks.go, which lists the commands by purpose. Decode, in
+// definition.go, is the only decoder of profile.yaml.
 //
 // The package is pure: it runs no command. Package kustomize/answers parses tabular output, and package kustomize re-exports the
 // types for other modules.

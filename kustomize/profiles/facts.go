@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"go.yaml.in/yaml/v3"
+	"quorate.dev/quorate/internal/hooks"
 )
 
 // Default is the profile of a topology that names none.
@@ -213,9 +213,26 @@ func read(name string) (Facts, error) {
 	if err != nil {
 		return Facts{}, err
 	}
-	var f Facts
-	if err := yaml.Unmarshal(data, &f); err != nil {
+	d, err := hooks.Decode[Certificates, Topology, Running](data, hooks.ConnectionOptions{}) // no fact depends on the connection
+	if err != nil {
 		return Facts{}, err
+	}
+	f := Facts{
+		Name: d.Name, Model: string(d.Model), Container: d.Container, FixedFlags: d.FixedFlags, Ports: d.Ports, SeedPort: d.SeedPort,
+		Certificates: d.Certificates, Topology: d.Topology, Running: d.Running,
+	}
+	if d.DefaultVoters != nil {
+		f.DefaultVoters = map[string]int{}
+	}
+	for failure, voters := range d.DefaultVoters {
+		f.DefaultVoters[string(failure)] = voters
+	}
+	f.Members.ListedIn = d.Members.ListedIn
+	if d.Upgrade.Finalization != nil {
+		f.Upgrade.Finalization = &struct{}{}
+	}
+	if d.Hooks.Backup != nil {
+		f.Hooks.Backup = &struct{}{}
 	}
 	_, err = fs.Stat(files, path.Join(name, "base"))
 	f.BringsManifests = err == nil

@@ -5,6 +5,9 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
+	"gotest.tools/v3/assert"
 )
 
 func TestEveryProfileSaysWhatOthersNeed(t *testing.T) {
@@ -37,5 +40,16 @@ func TestEveryProfileSaysWhatOthersNeed(t *testing.T) {
 	}
 	if f, ok := Of(Default); !ok || !f.BringsManifests {
 		t.Errorf("the default profile is %+v", f)
+	}
+}
+
+// Facts is copied field by field from the decoded definition. Decoding the file directly detects a field that was missed.
+func TestFactsMatchProfileYAML(t *testing.T) {
+	for _, got := range All() {
+		data, err := fs.ReadFile(FS(), got.Name+"/profile.yaml")
+		assert.NilError(t, err)
+		want := Facts{BringsManifests: got.BringsManifests}
+		assert.NilError(t, yaml.Unmarshal(data, &want))
+		assert.DeepEqual(t, got, want)
 	}
 }

@@ -1,17 +1,15 @@
-// Package profiles contains what each database needs, as data, in one directory per profile:
+// Package profiles holds all database-specific knowledge as embedded data. Start with Facts in facts.go. Each profile has a directory:
 //
-//	profile.yaml  everything that is known about the database: ports, hooks and gate, decoded by kustomize.LoadProfile,
-//	              and the facts that others need too (Facts)
-//	base/         templates of the manifests that all clusters share; missing if the user provides them
+//	profile.yaml  ports, hooks, health check and Facts; decoded by internal/hooks
+//	base/         templates shared by all clusters; absent if the user provides the base
 //	overlay/      templates of one cluster's overlay
-//	own/          templates of what an overlay adds to the user's own manifests (spec.spread)
+//	own/          templates that an overlay adds to a user base (spec.spread)
 //
-// Beside them is shared/, with named parts that the templates of several profiles use. No other package contains the name of a
-// database. This one imports nothing from the project, so that all others can read it.
+// shared/ has named templates that several profiles use. No other package refers to a database by name. This package imports only
+// internal/hooks, so that package regions and everything above it can import it.
 //
-// Templates are written in the language of text/template, for the values that kustomize.Render documents. Only the parts of
-// that language are supported that they use: fields, if, range, template and a few functions. A value is always written with
-// the function scalar, which quotes what YAML would not read as a string.
+// Templates use a subset of text/template (fields, if, range, template and a few functions) with the values that kustomize.Render
+// documents. Write values with the scalar function, which quotes anything that YAML would not parse as a string.
 package profiles
 
 import (

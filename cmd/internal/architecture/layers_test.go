@@ -51,7 +51,7 @@ func layers() []layer {
 		{"regions/reach", adapter, nil},
 
 		{"internal/hooks", pure, []string{"internal/survival"}},
-		{"kustomize/profiles", pure, nil},
+		{"kustomize/profiles", pure, []string{"internal/hooks"}},
 		{"internal/manifest", pure, []string{"regions", "kustomize/profiles", "kustomize/startup"}},
 		{"kustomize", pure, []string{"regions", "regions/certificates", "kustomize/profiles", "internal/hooks", "internal/manifest"}},
 		{"kustomize/answers", pure, []string{"regions", "kustomize"}},

@@ -1,4 +1,4 @@
-package kustomize
+package hooks
 
 import (
 	"fmt"
@@ -7,9 +7,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"quorate.dev/quorate/kustomize/profiles"
-	"quorate.dev/quorate/regions"
 )
 
 // connection says how the commands of a profile connect to the database: with certificates or without.
@@ -22,31 +19,19 @@ type connection struct {
 // argumentsItem may have a prefix, which takes the place of the dashes: --dest-{arguments} makes --dest-cert of --cert.
 const argumentsItem = "{arguments}"
 
-// reach says how commands reach the replicas of a topology.
-type reach struct {
-	certificates string // the directory in the container; empty: not used
-	advertised   string // the scheme of the URLs by which the replicas are known
-	// files has the paths of those files in the directory that are elsewhere, by their usual names.
-	files map[string]string
-	// userBase is set if the manifests come from spec.base.
-	userBase bool
-}
-
-// reachOf returns how commands reach replicas that have certificates.
-func reachOf(t *regions.Topology) reach {
-	how := reach{certificates: strings.TrimSuffix(t.CertificatesDirectory(), "/"), advertised: scheme(t)}
-	facts, _ := profiles.Of(t.Spec.Profile)
-	for _, issued := range facts.Certificates.Issued {
-		if own := t.Spec.TLS.Files; own != nil && !issued.Server {
-			how.files = map[string]string{facts.Certificates.Trusted: own.CA, issued.File + ".crt": own.Cert, issued.File + ".key": own.Key}
-		}
-	}
-	return how
+// ConnectionOptions are the topology's settings that determine how commands connect to the replicas.
+type ConnectionOptions struct {
+	CertDir          string // in the container; empty without TLS
+	AdvertisedScheme string // of the replicas' advertised URLs
+	// CertFiles maps default file names in CertDir to the paths that override them.
+	CertFiles map[string]string
+	// UserBase is set if the manifests come from spec.base.
+	UserBase bool
 }
 
 // connect removes the field connections from a profile's document, and inserts one of its entries wherever it is referenced:
 // the one with certificates if there is a directory of them.
-func connect(document []byte, how reach) ([]byte, error) {
+func connect(document []byte, opts ConnectionOptions) ([]byte, error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(document, &root); err != nil || len(root.Content) == 0 {
 		return document, err
@@ -62,11 +47,11 @@ func connect(document []byte, how reach) ([]byte, error) {
 		}
 		profile.Content = append(profile.Content[:i:i], profile.Content[i+2:]...)
 		chosen := both.Plain
-		if how.certificates != "" {
+		if opts.CertDir != "" {
 			chosen = both.Secure
 		}
-		chosen = chosen.within(how)
-		chosen.write(profile, strings.NewReplacer("{scheme}", chosen.Scheme, "{advertised}", how.advertised, "{parameters}",
+		chosen = chosen.within(opts)
+		chosen.write(profile, strings.NewReplacer("{scheme}", chosen.Scheme, "{advertised}", opts.AdvertisedScheme, "{parameters}",
 			chosen.Parameters))
 		return yaml.Marshal(profile)
 	}
@@ -74,12 +59,12 @@ func connect(document []byte, how reach) ([]byte, error) {
 }
 
 // within tells the connection where its certificates are.
-func (c connection) within(how reach) connection {
+func (c connection) within(opts ConnectionOptions) connection {
 	var pairs []string
-	for _, name := range slices.Sorted(maps.Keys(how.files)) {
-		pairs = append(pairs, "{certificates}/"+name, how.files[name])
+	for _, name := range slices.Sorted(maps.Keys(opts.CertFiles)) {
+		pairs = append(pairs, "{certificates}/"+name, opts.CertFiles[name])
 	}
-	at := strings.NewReplacer(append(pairs, "{certificates}", how.certificates)...)
+	at := strings.NewReplacer(append(pairs, "{certificates}", opts.CertDir)...)
 	c.Parameters, c.Arguments = at.Replace(c.Parameters), slices.Clone(c.Arguments)
 	for i, argument := range c.Arguments {
 		c.Arguments[i] = at.Replace(argument)
