@@ -39,13 +39,13 @@ func applySite(pic *picture, d *draft, s *site) {
 	if before != "" {
 		d.applied[s.name] = before
 	}
-	if len(rest) == 0 && !recordOutdated(pic, s) {
+	if len(rest) == 0 && !pic.isStateConfigMapOutdated(s) {
 		return
 	}
 	d.applied[s.name] = d.add(Step{
 		ID: s.name + "/apply", Kind: KindApply, Cluster: s.name, Region: s.region,
 		Summary: applySummary(d, s, rest), Why: applyReason(s),
-		Payload: Payload{Objects: rest, Former: s.former(), Anew: anew(s), TakeOver: shared(s), Force: forced(pic, s)},
+		Payload: Payload{Objects: rest, Former: s.former(), Anew: anew(s), TakeOver: shared(s), Force: pic.forcedObjects(s)},
 	}, append(slices.Clone(d.rebuilt), before)...)
 }
 
@@ -103,8 +103,8 @@ func holdBefore(pic *picture, d *draft, s *site, before string) string {
 	return before
 }
 
-// recordOutdated reports whether the record in the cluster differs from what will be true after the apply.
-func recordOutdated(pic *picture, s *site) bool {
+// isStateConfigMapOutdated reports whether the apply would change the cluster's state ConfigMap.
+func (pic *picture) isStateConfigMapOutdated(s *site) bool {
 	record := s.state.Record
 	if !record.Exists || len(Strangers(pic.wide, record, nil)) > 0 || !slices.Equal(record.Database.Slots, pic.slots) ||
 		record.Database.Zone != pic.Topology.Spec.DNS.Zone {
@@ -113,7 +113,8 @@ func recordOutdated(pic *picture, s *site) bool {
 	if pic.initialised && record.Database.Installed == "" || staleReleases(s.state) {
 		return true
 	}
-	return !recordsOthers(pic, s) || slices.ContainsFunc(pic.sites, func(other *site) bool { return record.Clusters[other.name] == "" })
+	return !pic.hasCurrentClusterUIDs(s) ||
+		slices.ContainsFunc(pic.sites, func(other *site) bool { return record.Clusters[other.name] == "" })
 }
 
 // shared returns the objects in which other managers own fields that have our values. Applying them takes a forced apply, only
@@ -128,8 +129,8 @@ func shared(s *site) []regions.ObjectRef {
 	return out
 }
 
-// forced returns the objects of the site that are applied over the values of managers that the operator named.
-func forced(pic *picture, s *site) []ForcedObject {
+// forcedObjects returns the objects in which the apply overwrites values of the field managers that --force-manager names.
+func (pic *picture) forcedObjects(s *site) []ForcedObject {
 	var out []ForcedObject
 	for _, ref := range s.desiredRefs() {
 		for _, o := range s.objects {

@@ -19,7 +19,7 @@ type Backup struct {
 
 // NeedsBackup reports whether rollout.requireBackup asks for a backup before the plan's updates.
 func NeedsBackup(in Input) bool {
-	return in.Topology.Spec.Rollout.RequireBackupDuration() > 0 && !in.Backup.Waived && len(outdatedReplicas(newPicture(in)).update) > 0
+	return in.Topology.Spec.Rollout.RequireBackupDuration() > 0 && !in.Backup.Waived && len(newPicture(in).outdatedReplicas().update) > 0
 }
 
 // refuseWithoutBackup refuses to update replicas if the latest backup is older than rollout.requireBackup allows. Replicas that

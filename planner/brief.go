@@ -9,7 +9,7 @@ import (
 
 // Brief says in one line what a plan does.
 func (p *Plan) Brief() string {
-	text := "Objects: " + objectCounts(p) + "."
+	text := "Objects: " + p.objectCounts() + "."
 	if p.Discards {
 		return text
 	}
@@ -28,11 +28,11 @@ func (p *Plan) Brief() string {
 	default:
 		text += fmt.Sprintf("%d to remove permanently, ", n)
 	}
-	return text + restarts(p) + "." + tokens(p)
+	return text + p.describeRestarts() + "." + p.describeDNSTokens()
 }
 
 // objectCounts counts the changes to objects. A StatefulSet that is recreated does not also count as updated.
-func objectCounts(p *Plan) string {
+func (p *Plan) objectCounts() string {
 	updated, adopted, recreated, expanded := p.Summary.Update, 0, 0, 0
 	for _, s := range p.Steps {
 		switch t := s.Traits(); {
@@ -65,8 +65,7 @@ func objectCounts(p *Plan) string {
 	return text
 }
 
-// tokens says how many credentials are issued to the name servers inside the clusters.
-func tokens(p *Plan) string {
+func (p *Plan) describeDNSTokens() string {
 	n := 0
 	for _, s := range p.Steps {
 		n += len(s.Payload.Peers)
@@ -80,8 +79,7 @@ func tokens(p *Plan) string {
 	return fmt.Sprintf(" DNS server tokens: %d to issue.", n)
 }
 
-// replacedIn counts the replicas that get a new disk.
-func replacedIn(p *Plan) int {
+func (p *Plan) countReplacedReplicas() int {
 	ids := map[regions.ReplicaID]bool{}
 	for _, s := range p.Steps {
 		if s.Traits().News == regions.ChangeReplaced && len(s.Payload.Targets) > 0 {
@@ -91,14 +89,14 @@ func replacedIn(p *Plan) int {
 	return len(ids)
 }
 
-func restarts(p *Plan) string {
-	switch n := replacedIn(p); {
+func (p *Plan) describeRestarts() string {
+	switch n := p.countReplacedReplicas(); {
 	case n == 1:
 		return "1 to replace, no other restarts"
 	case n > 1:
 		return fmt.Sprintf("%d to replace, one at a time", n)
 	}
-	if n, how := ending(p); n > 0 {
+	if n, how := p.countStoppedReplicas(); n > 0 {
 		return fmt.Sprintf("%d to %s", n, how)
 	}
 	n := p.Summary.Disruptive
@@ -116,12 +114,12 @@ func restarts(p *Plan) string {
 	case 1:
 		return "1 to restart"
 	default:
-		return fmt.Sprintf("%d to restart%s", n, pace(p))
+		return fmt.Sprintf("%d to restart%s", n, p.describeRestartPace())
 	}
 }
 
-// ending counts the replicas that the plan ends, and says how.
-func ending(p *Plan) (n int, how string) {
+// countStoppedReplicas also returns the verb for the summary line, such as "terminate".
+func (p *Plan) countStoppedReplicas() (n int, how string) {
 	for _, s := range p.Steps {
 		if end := s.Traits().End; end != "" {
 			n, how = n+len(s.Payload.Targets), end
@@ -130,7 +128,7 @@ func ending(p *Plan) (n int, how string) {
 	return n, how
 }
 
-func pace(p *Plan) string {
+func (p *Plan) describeRestartPace() string {
 	together := slices.ContainsFunc(p.Steps, func(s Step) bool { return len(s.Disrupts) > 1 })
 	if together {
 		return ""

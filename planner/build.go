@@ -99,7 +99,7 @@ func operations() []operation {
 
 // write runs the operations, which write the plan. The final ones see all steps, and run even if the others stopped early.
 func write(pic *picture, ops []operation, final ...operation) *Plan {
-	d := newDraft(pic)
+	d := pic.newPlanBuilder()
 	for _, plan := range ops {
 		if plan(pic, d); len(d.waits) > 0 {
 			break // no healthy replica is touched while another one is down

@@ -42,7 +42,7 @@ func (c calm) refuse(pic *picture, d *draft) {
 			continue
 		}
 		emptied := p.site.region == c.without && p.replicas() == 0 // by a run that died before the controller saw it
-		if reason := pending(p); reason != "" && !emptied {
+		if reason := p.poolPendingUpdateReason(); reason != "" && !emptied {
 			d.refuse(Refusal{
 				Code: "update-pending", Cluster: p.site.name, Message: p.site.name + ": " + reason,
 				Hint: "finish the update first: quorate apply",

@@ -43,7 +43,7 @@ func refuseUnfit(pic *picture, d *draft) {
 			continue
 		}
 		for _, why := range UnfitCertificates(pic.Topology, pic.slots, s.name, pic.answers, pic.Now) {
-			hint := renewalHint(pic, s)
+			hint := pic.renewalHint(s)
 			if strings.Contains(why, certificates.IncompleteChain) {
 				hint = "correct the Secret or its issuer, then re-run. Each certificate file needs the certificate followed by its " +
 					"intermediate CAs, and ca.crt needs the root CA"
@@ -55,7 +55,7 @@ func refuseUnfit(pic *picture, d *draft) {
 
 // renewalHint says which certificates are needed: some of an authority that lasts, if the present authority ends too early, or
 // else some for the right names.
-func renewalHint(pic *picture, s *site) string {
+func (pic *picture) renewalHint(s *site) string {
 	if first, _ := certificates.Lasts(pic.Topology, s.name, pic.answers); first.Authority != "" {
 		return HowToRenew(pic.Topology, s.name)
 	}
@@ -106,7 +106,7 @@ func withoutUsed(states []regions.ClusterState) []regions.ClusterState {
 func refuseNewIssuer(pic *picture, d *draft) {
 	for _, s := range pic.sites {
 		for _, o := range s.objects {
-			if !isCertificate(o.Ref) || o.Live == nil || issuerOf(o.Live) == issuerOf(o.After) || trustedEverywhere(pic) {
+			if !isCertificate(o.Ref) || o.Live == nil || issuerOf(o.Live) == issuerOf(o.After) || pic.allClustersTrustBothCAs() {
 				continue
 			}
 			d.refuse(Refusal{
@@ -153,9 +153,9 @@ func issuerOf(certificate map[string]any) string {
 	return fmt.Sprint(issuer["kind"], "/", issuer["name"])
 }
 
-// trustedEverywhere reports whether the topology adds the authorities of today's issuers, so that they stay trusted while
-// replicas still have their certificates, and whether the replicas of all clusters trust everything that it adds.
-func trustedEverywhere(pic *picture) bool {
+// allClustersTrustBothCAs reports whether tls.alsoTrust includes the current issuers' CAs, so that existing certificates stay trusted,
+// and whether the replicas in all clusters already trust every CA in it.
+func (pic *picture) allClustersTrustBothCAs() bool {
 	also := certificates.Bundle(pic.Topology.Spec.TLS.AlsoTrust)
 	return also != "" && !slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool {
 		certs := s.Certificates

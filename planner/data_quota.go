@@ -23,10 +23,9 @@ func FullText(how kustomize.Space) string {
 		"Then run `quorate apply` to disarm the alarm", how.WayOut.Alarm, how.WayOut.Field)
 }
 
-// onlyQuota reports whether a field of a pod template changes in nothing but that limit.
-func onlyQuota(pic *picture, f FieldChange) bool {
+func (pic *picture) changesOnlyQuota(f FieldChange) bool {
 	rest := func(value any) string { return quotaFlag(pic.Profile).ReplaceAllString(fmt.Sprint(value), "") }
-	return len(quotaChanges(pic)) > 0 && rest(f.Before) == rest(f.After)
+	return len(pic.quotaChanges()) > 0 && rest(f.Before) == rest(f.After)
 }
 
 // quotaChange is a change of the limit that at least one replica needs, in bytes.
@@ -37,7 +36,7 @@ func (q quotaChange) raises() bool { return q.to > q.from }
 func (q quotaChange) lowers() bool { return q.to < q.from }
 
 // quotaChanges returns those of the plan, each once. Like upgrades, they are computed from what each replica runs.
-func quotaChanges(pic *picture) []quotaChange {
+func (pic *picture) quotaChanges() []quotaChange {
 	var out []quotaChange
 	for _, p := range pic.pools() {
 		to := configuredQuota(pic.Topology, pic.Profile, p.template)
@@ -45,7 +44,7 @@ func quotaChanges(pic *picture) []quotaChange {
 			continue
 		}
 		for _, ordinal := range p.outdated() {
-			if q := (quotaChange{currentQuota(pic, p, ordinal), to}); q.from != 0 && q.from != to && !slices.Contains(out, q) {
+			if q := (quotaChange{pic.currentQuota(p, ordinal), to}); q.from != 0 && q.from != to && !slices.Contains(out, q) {
 				out = append(out, q)
 			}
 		}
@@ -55,24 +54,23 @@ func quotaChanges(pic *picture) []quotaChange {
 
 // currentQuota returns the quota with which a replica runs; 0 if unknown. If its template does not show it, the member may have
 // reported it. Otherwise the default is assumed, so that an explicit larger quota still counts as an increase.
-func currentQuota(pic *picture, p *pool, ordinal int) int64 {
+func (pic *picture) currentQuota(p *pool, ordinal int) int64 {
 	template := p.runs(ordinal)
 	if quota := configuredQuota(pic.Topology, pic.Profile, template); quota > 0 || template == nil {
 		return quota
 	}
-	host := hostNow(pic, p.id(ordinal))
+	host := pic.currentHostname(p.id(ordinal))
 	if at := slices.IndexFunc(pic.Space, func(m answers.Space) bool { return m.Host == host && m.Quota > 0 }); at >= 0 {
 		return pic.Space[at].Quota
 	}
 	return regions.Bytes(pic.Profile.Topology.DataQuota.Default)
 }
 
-func raisesQuota(pic *picture) bool {
-	return slices.ContainsFunc(quotaChanges(pic), quotaChange.raises)
+func (pic *picture) raisesQuota() bool {
+	return slices.ContainsFunc(pic.quotaChanges(), quotaChange.raises)
 }
 
-// isFull reports whether the database was seen to take no writes for lack of space.
-func isFull(pic *picture) bool {
+func (pic *picture) hasQuotaAlarm() bool {
 	return slices.ContainsFunc(pic.Space, func(m answers.Space) bool { return m.Alarm })
 }
 
@@ -92,13 +90,12 @@ func CrampedText(m answers.Space) string {
 		regions.SizeText((m.Size+mebibyte-1)/mebibyte*mebibyte), regions.SizeText(m.Quota))
 }
 
-// crampedMembers returns them by their names.
-func crampedMembers(pic *picture) []cramped {
+func (pic *picture) overQuotaMembers() []cramped {
 	planned := map[string]int64{}
 	for _, p := range pic.pools() {
 		if quota := configuredQuota(pic.Topology, pic.Profile, p.template); !p.site.away() {
 			for _, id := range p.firstReplicas(p.members) {
-				planned[hostNow(pic, id)] = quota
+				planned[pic.currentHostname(id)] = quota
 			}
 		}
 	}
@@ -116,14 +113,14 @@ func crampedMembers(pic *picture) []cramped {
 
 // checkQuota refuses to restart replicas for a limit with which the database could not write afterwards, in a rollback too.
 func checkQuota(pic *picture, d *draft) {
-	how, changes := pic.Profile.Hooks.Space, quotaChanges(pic)
+	how, changes := pic.Profile.Hooks.Space, pic.quotaChanges()
 	if how == nil {
 		return
 	}
-	lowers, tight := slices.ContainsFunc(changes, quotaChange.lowers), crampedMembers(pic)
+	lowers, tight := slices.ContainsFunc(changes, quotaChange.lowers), pic.overQuotaMembers()
 	at := slices.IndexFunc(tight, func(c cramped) bool { return c.planned })
 	switch {
-	case at >= 0 && (lowers || len(changes) > 0 && isFull(pic)):
+	case at >= 0 && (lowers || len(changes) > 0 && pic.hasQuotaAlarm()):
 		hint := "increase " + how.WayOut.Field + ", or first free space with the commands that `quorate status` prints"
 		if pic.GoesBack {
 			hint = "revert your topology changes, except for " + how.WayOut.Field + ". Then run `quorate apply`"
@@ -135,7 +132,7 @@ func checkQuota(pic *picture, d *draft) {
 	case lowers && len(pic.Space) == 0:
 		d.note("this plan lowers the data quota, and quorate could not read the members' data sizes. If any member exceeds the new " +
 			"quota, the database rejects all writes")
-	case isFull(pic) && len(tight) > 0 && len(changes) == 0:
+	case pic.hasQuotaAlarm() && len(tight) > 0 && len(changes) == 0:
 		d.note("cannot restart healthy replicas while the database is rejecting writes: " + FullText(*how))
 	}
 }
@@ -143,14 +140,14 @@ func checkQuota(pic *picture, d *draft) {
 // disarmEarly ends the alarm of a database that has room already, before a healthy replica is touched: somebody has made room, or a run
 // ended after it had raised the quota. If the database did not say, a run that has not ended well is reason enough to look again.
 func disarmEarly(pic *picture, d *draft) {
-	unknown := len(pic.Space) == 0 && setsQuota(pic) && unverifiedRun(pic) != ""
-	if pic.Profile.Hooks.Space != nil && (unknown || isFull(pic) && len(crampedMembers(pic)) == 0) && !raisesQuota(pic) {
+	unknown := len(pic.Space) == 0 && pic.setsQuota() && pic.unverifiedRun() != ""
+	if pic.Profile.Hooks.Space != nil && (unknown || pic.hasQuotaAlarm() && len(pic.overQuotaMembers()) == 0) && !pic.raisesQuota() {
 		disarm(pic, d, "only if every member is below its data quota")
 	}
 }
 
 // setsQuota reports whether the topology or the user's own manifests set a quota.
-func setsQuota(pic *picture) bool {
+func (pic *picture) setsQuota() bool {
 	return pic.Topology.Spec.DataQuota != "" || pic.Topology.Spec.Base != "" && slices.ContainsFunc(pic.pools(), func(p *pool) bool {
 		return configuredQuota(pic.Topology, pic.Profile, p.template) > regions.Bytes(pic.Profile.Topology.DataQuota.Default)
 	})
@@ -158,15 +155,15 @@ func setsQuota(pic *picture) bool {
 
 // disarmLate ends it once the last replica has a higher quota. Whether the database is full now does not matter: it may be by then.
 func disarmLate(pic *picture, d *draft) {
-	if pic.Profile.Hooks.Space == nil || !raisesQuota(pic) {
+	if pic.Profile.Hooks.Space == nil || !pic.raisesQuota() {
 		return
 	}
 	putOff := slices.ContainsFunc(d.plan.Held, func(h Held) bool {
-		return slices.ContainsFunc(outdatedReplicas(pic).update, func(r replica) bool { return h.Step == updateID(r.id()) })
+		return slices.ContainsFunc(pic.outdatedReplicas().update, func(r replica) bool { return h.Step == updateID(r.id()) })
 	})
-	if putOff || slices.ContainsFunc(crampedMembers(pic), func(c cramped) bool { return !c.planned }) {
+	if putOff || slices.ContainsFunc(pic.overQuotaMembers(), func(c cramped) bool { return !c.planned }) {
 		mayBeFull(d)
-		d.putOff(disarmStep(pic, ""), "some members do not have the new data quota yet")
+		d.putOff(pic.disarmQuotaAlarmStep(""), "some members do not have the new data quota yet")
 		return
 	}
 	disarm(pic, d, "runs only if the alarm is active and every member is below its new data quota; earlier health checks ignore the alarm")
@@ -174,13 +171,13 @@ func disarmLate(pic *picture, d *draft) {
 
 // disarm adds the step, and after it a check of the database that excuses nothing.
 func disarm(pic *picture, d *draft, why string) {
-	step := disarmStep(pic, why)
+	step := pic.disarmQuotaAlarmStep(why)
 	d.link(step)
 	mayBeFull(d)
 	checkHealth(pic, d, step.ID)
 }
 
-func disarmStep(pic *picture, why string) Step {
+func (pic *picture) disarmQuotaAlarmStep(why string) Step {
 	return Step{
 		ID: "disarm", Kind: KindHook, Summary: "Disarm alarm " + pic.Profile.Hooks.Space.WayOut.Alarm, Why: why,
 		Payload: Payload{Hook: HookDisarm},

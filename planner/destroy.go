@@ -73,7 +73,7 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 	if away := pic.away(); len(away) > 0 {
 		d.refuse(Refusal{
 			Code: "silent-cluster", Cluster: away[0], Message: "cannot delete the deployment from all clusters: " + d.plan.whyAway(),
-			Hint: awayHint(pic, d.plan),
+			Hint: pic.destroyUnavailableHint(d.plan),
 		})
 	}
 	if !data {
@@ -92,8 +92,7 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 	}
 }
 
-// awayHint says how a destroy gets past the clusters that it has to leave alone.
-func awayHint(pic *picture, p *Plan) string {
+func (pic *picture) destroyUnavailableHint(p *Plan) string {
 	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 {
 		c, _ := pic.Topology.ClusterByName(going[0])
 		return fmt.Sprintf("re-run the command, which waits for the namespace deletion. If the deletion is stuck, see why: kubectl "+
@@ -211,7 +210,7 @@ func (d *draft) eraseAll(pic *picture) {
 		for _, claim := range s.state.Claims {
 			if !slices.ContainsFunc(former, func(k regions.KeptDisk) bool { return k.Claim == claim.Name && k.UID == claim.UID }) {
 				add("PersistentVolumeClaim", s.cluster.Namespace, claim.Name)
-				volumes = append(volumes, replicaVolume(pic, s, claim)...)
+				volumes = append(volumes, pic.replicaVolume(s, claim)...)
 			}
 		}
 		claims, before := len(refs), before

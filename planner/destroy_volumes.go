@@ -30,7 +30,7 @@ func (d *draft) deletableVolumes(s *site) []regions.KeptDisk {
 }
 
 // replicaVolume returns the PV of a replica's PVC, so that the erase step can verify that it is deleted; nothing if there is none.
-func replicaVolume(pic *picture, s *site, claim regions.ClaimState) []Discard {
+func (pic *picture) replicaVolume(s *site, claim regions.ClaimState) []Discard {
 	pools := pic.Topology.FormerPools(s.cluster)
 	for _, pool := range pic.Topology.Pools(s.cluster) {
 		pools = append(pools, pool.Name)

@@ -92,7 +92,7 @@ func (p *pool) atRisk() bool {
 // keepDisks refuses a plan that takes down a replica whose disk would go with its pod, and notes all other replicas at risk. It
 // looks at the finished steps, so the rule applies to every operation, whichever wrote them.
 func keepDisks(pic *picture, d *draft) {
-	taken := clustersLosingVolumes(pic, d.plan)
+	taken := pic.clustersLosingVolumes(d.plan)
 	away := d.plan.Has(func(t Traits) bool { return t.Calm }) // such a step takes many replicas down, and needs all to be healthy
 	for _, s := range pic.sites {
 		ids := slices.DeleteFunc(s.atRisk(), func(id regions.ReplicaID) bool {
@@ -104,16 +104,16 @@ func keepDisks(pic *picture, d *draft) {
 		case taken[s.name] || away:
 			d.refuse(Refusal{
 				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". This plan would terminate some of these pods",
-				Hint: wayOn(pic, s, ids),
+				Hint: pic.volumeAtRiskHint(s, ids),
 			})
 		default:
-			d.note(s.goingText(ids) + ". To recover, " + wayOn(pic, s, ids))
+			d.note(s.goingText(ids) + ". To recover, " + pic.volumeAtRiskHint(s, ids))
 		}
 	}
 }
 
 // clustersLosingVolumes returns the clusters in which a plan would terminate a pod whose volume is deleted with it.
-func clustersLosingVolumes(pic *picture, plan *Plan) map[string]bool {
+func (pic *picture) clustersLosingVolumes(plan *Plan) map[string]bool {
 	clusters := map[string]bool{}
 	for _, step := range plan.Steps {
 		if !plan.Promise.InForce || step.Payload.LoseDisk || step.Payload.Replaces {
@@ -162,8 +162,8 @@ func (s *site) goingText(ids []regions.ReplicaID) string {
 	return s.name + ": " + strings.Join(out, "; ")
 }
 
-// wayOn says how the replicas of a cluster get disks that stay, one after the other.
-func wayOn(pic *picture, s *site, ids []regions.ReplicaID) string {
+// volumeAtRiskHint explains how to move the replicas to new volumes, one at a time.
+func (pic *picture) volumeAtRiskHint(s *site, ids []regions.ReplicaID) string {
 	var steps []string
 	if volumes := s.volumesToKeep(ids); len(volumes) > 0 {
 		steps = append(steps, "protect the PVs from deletion: `"+retainCommand(s, volumes)+"`")
@@ -248,7 +248,7 @@ func refuseDestroyedDisks(pic *picture, d *draft) {
 		if len(ids) > 0 {
 			d.refuse(Refusal{
 				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". `quorate destroy` would not preserve this data",
-				Hint: wayOn(pic, s, ids) + ". If you want to delete the data too, run `quorate destroy --delete-data " +
+				Hint: pic.volumeAtRiskHint(s, ids) + ". If you want to delete the data too, run `quorate destroy --delete-data " +
 					d.plan.Deployment + "` instead",
 			})
 		}

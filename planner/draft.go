@@ -31,11 +31,11 @@ type draft struct {
 	behind map[string]bool
 }
 
-func newDraft(pic *picture) *draft {
+func (pic *picture) newPlanBuilder() *draft {
 	t := pic.Topology
 	d := &draft{
 		applied: map[string]string{}, lowered: map[*pool]bool{}, held: map[*pool]bool{}, waits: map[regions.ReplicaID]bool{},
-		listed: map[*site]string{}, behind: map[string]bool{}, grows: grows(pic),
+		listed: map[*site]string{}, behind: map[string]bool{}, grows: pic.addsReplicas(),
 		plan: &Plan{
 			FormatVersion: FormatVersion, Deployment: t.Metadata.Name,
 			Steps: []Step{}, Objects: []ObjectChange{},

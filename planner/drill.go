@@ -120,7 +120,7 @@ func failback(pic *picture, d *draft, region string, replicas []regions.ReplicaI
 	for _, s := range pic.in(region) {
 		for _, p := range s.pools {
 			if from(p) < to(p) {
-				started = append(started, d.add(startTogether(p, from(p), to(p), "their PVCs were kept"), before...))
+				started = append(started, d.add(p.parallelStartStep(from(p), to(p), "their PVCs were kept"), before...))
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func (e Evacuation) afterwards(in Input) *Plan {
 	in.Returns = slices.DeleteFunc(in.Returns, func(region string) bool { return region == e.Region })
 	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
 		d.note("region " + e.Region + " is already evacuated")
-		if run := unverifiedRun(pic); run != "" {
+		if run := pic.unverifiedRun(); run != "" {
 			d.note("an earlier run (" + run + ") stopped before its final health check; this plan performs that check")
 			d.link(e.leave(pic.home(e.Region)))
 			checkHealth(pic, d, "leave")
@@ -58,11 +58,11 @@ func (pic *picture) in(region string) []*site {
 
 // started returns the replicas that the StatefulSets of a region ask for.
 func (pic *picture) started(region string) []regions.ReplicaID {
-	return firstIn(pic, region, (*pool).replicas)
+	return pic.firstReplicasInRegion(region, (*pool).replicas)
 }
 
-// firstIn returns so many replicas of each pool of a region.
-func firstIn(pic *picture, region string, n func(*pool) int) []regions.ReplicaID {
+// firstReplicasInRegion returns the first n replicas of each pool in a region.
+func (pic *picture) firstReplicasInRegion(region string, n func(*pool) int) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range pic.in(region) {
 		for _, p := range s.pools {
@@ -125,7 +125,8 @@ func refuseLostVolumes(pic *picture, d *draft, region string) {
 // steps adds the steps that end the replicas of a region. If lasts is not 0, the recorded evacuation expires after that time;
 // otherwise it lasts until the region is restored.
 func (e Evacuation) steps(pic *picture, d *draft, lasts time.Duration) {
-	leaving := firstIn(pic, e.Region, func(p *pool) int { return p.members }) // also those that no StatefulSet asks for any more
+	// also those that no StatefulSet asks for any more
+	leaving := pic.firstReplicasInRegion(e.Region, func(p *pool) int { return p.members })
 	if pic.leaves(e.Region) {
 		leaving = pic.home(e.Region) // replicas that an earlier run told to end may still be there
 	}

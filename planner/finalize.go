@@ -19,15 +19,15 @@ func BuildFinalize(in Input) *Plan {
 		switch record := regions.RecordedUpgrade(pic.answers); {
 		case len(away) > 0:
 			d.refuseAway(away, "", "cannot verify that all replicas in "+enumerate(away)+" are upgraded")
-		case record == nil && !pic.lagsBehind(plannedVersion(pic)):
+		case record == nil && !pic.lagsBehind(pic.plannedVersion()):
 			d.note("there is no upgrade to finalize")
-		case len(outdatedReplicas(pic).update) > 0:
+		case len(pic.outdatedReplicas().update) > 0:
 			d.refuse(Refusal{
 				Code: "update-pending", Message: "not all replicas are upgraded yet",
 				Hint: "finish the update first: quorate apply",
 			})
 		default:
-			step := finalizeStep(pic, "finalize", "finalization was requested")
+			step := pic.finalizeStep("finalize", "finalization was requested")
 			step.Payload.Asked = true
 			d.link(step)
 		}
@@ -50,10 +50,10 @@ func UpgradeOpen(t *regions.Topology, states []regions.ClusterState) (*regions.U
 	return record, record.Since.Add(after)
 }
 
-// raisesVersion returns the lowest version that a replica runs, such as 25.4, and whether the plan could bring the data to a
-// newer one. An image whose tag does not tell the version may be newer.
-func raisesVersion(pic *picture) (from string, raises bool) {
-	for _, u := range upgrades(pic) {
+// raisesDataVersion returns the lowest version that a replica runs, such as 25.4, and whether the plan could upgrade the data to a newer
+// one. An image whose tag shows no version may be newer.
+func (pic *picture) raisesDataVersion() (from string, raises bool) {
+	for _, u := range pic.imageChanges() {
 		before, after := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
 		if before != "" && after != "" && semver.Compare(before, after) >= 0 {
 			continue
@@ -71,7 +71,7 @@ func UpgradeAsks(in Input) []kustomize.Obstacle {
 	if in.Profile.Upgrade.Finalization == nil {
 		return nil
 	}
-	if _, raises := raisesVersion(newPicture(in)); !raises {
+	if _, raises := newPicture(in).raisesDataVersion(); !raises {
 		return nil
 	}
 	return in.Profile.Upgrade.Finalization.Obstacles
@@ -79,15 +79,15 @@ func UpgradeAsks(in Input) []kustomize.Obstacle {
 
 // keepVersion keeps the data at its version before the first replica runs a newer one.
 func keepVersion(pic *picture, d *draft) {
-	from, raises := raisesVersion(pic)
-	if pic.Profile.Upgrade.Finalization == nil || !raises || len(outdatedReplicas(pic).update) == 0 {
+	from, raises := pic.raisesDataVersion()
+	if pic.Profile.Upgrade.Finalization == nil || !raises || len(pic.outdatedReplicas().update) == 0 {
 		return
 	}
 	for _, obstacle := range pic.Obstacles {
 		d.note("before this upgrade: " + obstacle)
 	}
 	if record := regions.RecordedUpgrade(pic.answers); record != nil && from != "" && semver.Compare("v"+record.From, "v"+from) < 0 {
-		step := finalizeStep(pic, "finalize-former", "required before the next upgrade")
+		step := pic.finalizeStep("finalize-former", "required before the next upgrade")
 		step.Payload.Version = from
 		if away := pic.away(); len(away) > 0 {
 			d.refuseAway(away, step.ID, "cannot start another upgrade until the upgrade from "+record.From+" is finalized. Finalizing "+
@@ -113,40 +113,40 @@ func keepVersion(pic *picture, d *draft) {
 func finalize(pic *picture, d *draft) {
 	keeps := d.plan.runs(HookHold)
 	record, until := UpgradeOpen(pic.Topology, pic.answers)
-	updates := len(outdatedReplicas(pic).update) > 0
+	updates := len(pic.outdatedReplicas().update) > 0
 	switch {
 	case pic.Profile.Upgrade.Finalization == nil || !keeps && record == nil:
 	case len(d.plan.Held) > 0: // finalizing comes after the steps that were put off
-	case putOffWhileSilent(pic, d, finalizeStep(pic, "finalize", "")):
-	case !keeps && record.From == plannedVersion(pic):
-		step := finalizeStep(pic, "finalize", "the upgrade was rolled back, so finalization no longer needs to be blocked")
+	case putOffWhileSilent(pic, d, pic.finalizeStep("finalize", "")):
+	case !keeps && record.From == pic.plannedVersion():
+		step := pic.finalizeStep("finalize", "the upgrade was rolled back, so finalization no longer needs to be blocked")
 		step.Summary, step.Payload.Back = "Re-enable automatic upgrade finalization", true
 		d.link(step)
 	case pic.Topology.Spec.Rollout.FinalizeAfterDuration() == 0:
-		d.link(finalizeStep(pic, "finalize", "all replicas run the new version; a finalized upgrade cannot be rolled back"))
+		d.link(pic.finalizeStep("finalize", "all replicas run the new version; a finalized upgrade cannot be rolled back"))
 	case keeps || updates || until.IsZero():
 		d.link(Step{
 			ID: "updated", Kind: KindHook, Summary: "Start the rollback window of " + pic.Topology.Spec.Rollout.FinalizeAfter,
 			Why: "rollout.finalizeAfter", Payload: Payload{Hook: HookUpdated},
 		})
 	case !pic.Now.IsZero() && !pic.Now.Before(until):
-		d.link(finalizeStep(pic, "finalize", "rollout.finalizeAfter has elapsed; a finalized upgrade cannot be rolled back"))
+		d.link(pic.finalizeStep("finalize", "rollout.finalizeAfter has elapsed; a finalized upgrade cannot be rolled back"))
 	default:
 		d.note(fmt.Sprintf("you can roll back to version %s until the upgrade is finalized. The first `quorate apply` after %s "+
 			"finalizes it; `quorate finalize` does so immediately", record.From, until.UTC().Format(time.RFC3339)))
 	}
 }
 
-func finalizeStep(pic *picture, id, why string) Step {
+func (pic *picture) finalizeStep(id, why string) Step {
 	return Step{
 		ID: id, Kind: KindHook, Summary: "Finalize the upgrade", Why: why,
-		Payload: Payload{Hook: HookFinalize, Version: plannedVersion(pic)},
+		Payload: Payload{Hook: HookFinalize, Version: pic.plannedVersion()},
 	}
 }
 
 // plannedVersion returns the version that the templates bring, such as 26.2, or the one that replicas run if no templates were
 // compared. It is empty if no tag tells the version.
-func plannedVersion(pic *picture) string {
+func (pic *picture) plannedVersion() string {
 	version := ""
 	for _, p := range pic.pools() {
 		image := DatabaseImage(p.template, pic.Topology, pic.Profile)

@@ -10,7 +10,7 @@ import (
 
 // gitOpsController returns the controller that reconciles a pool's StatefulSet: "Argo CD", "Flux" or empty. A StatefulSet that quorate
 // has recreated lacks the controller's marks until the next sync, so those of its governing Service count too.
-func gitOpsController(p *pool) string {
+func (p *pool) gitOpsController() string {
 	if set := FindSet(p.site.state, p.name); set != nil && set.AppliedBy != "" {
 		return set.AppliedBy
 	}
@@ -27,7 +27,7 @@ func gitOpsController(p *pool) string {
 // plan. Without --gitops-suspended it warns, or refuses under scale-in protection. A plan that restores a missing StatefulSet or an
 // evacuated region is never refused for this: the step is deferred instead.
 func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
-	controller := gitOpsController(p)
+	controller := p.gitOpsController()
 	if controller == "" {
 		return true
 	}
@@ -38,7 +38,7 @@ func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
 	case pic.GitOpsSuspended:
 		noteOnce(d, fmt.Sprintf("resume %s for StatefulSet %s only after this run is complete and the new overlay is committed",
 			controller, set))
-	case !scaleInProtected(pic):
+	case !pic.isScaleInProtected():
 		noteOnce(d, danger+"; "+suspendAdvice(controller))
 	case len(pic.Returns) > 0 || slices.ContainsFunc(pic.pools(), isStatefulSetMissing):
 		d.putOffUntil(step, controller+" manages this StatefulSet. If it reconciles while quorate recreates the StatefulSet, replicas "+

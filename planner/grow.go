@@ -38,15 +38,14 @@ func NeedsRemount(t *regions.Topology, state regions.ClusterState, v regions.Vol
 	return Mounted(state, v.Replica) && (r.Stage == regions.ResizeInUse || lasts)
 }
 
-// toGrow returns the volumes that the plan enlarges, in rollout order. Those that are mounted come first: the very first one shows what
-// the driver does with them.
-func toGrow(pic *picture) []regions.Volume {
+// volumesToExpand returns the volumes in rollout order, mounted ones first, so that the first one tests the CSI driver.
+func (pic *picture) volumesToExpand() []regions.Volume {
 	if pic.NewDisks || pic.GoesBack {
 		return nil
 	}
 	var mounted, others []regions.Volume
 	for _, s := range pic.sites {
-		if len(growthRefusals(pic, s)) > 0 || pic.Offers[s.name].Denied && !s.otherVolumes() {
+		if len(pic.expansionRefusals(s)) > 0 || pic.Offers[s.name].Denied && !s.otherVolumes() {
 			continue
 		}
 		for _, v := range s.volumes(regions.TooSmall) {
@@ -62,7 +61,7 @@ func toGrow(pic *picture) []regions.Volume {
 
 // grow enlarges the volumes. It takes no replica down and asks for nobody's health, since a full disk may be why a replica is down.
 func grow(pic *picture, d *draft) {
-	for i, v := range toGrow(pic) {
+	for i, v := range pic.volumesToExpand() {
 		id, why := v.Replica, ""
 		switch {
 		case v.Asked():
@@ -78,26 +77,26 @@ func grow(pic *picture, d *draft) {
 			Payload: Payload{Targets: []regions.ReplicaID{id}, Claim: v.Claim.Name, Size: v.Want.Size, Remounts: pic.RestartToGrow},
 		})
 	}
-	for _, id := range toRemount(pic) {
-		if downOnNode(pic, id) {
+	for _, id := range pic.replicasToRemount() {
+		if pic.isDownWithMountedVolumes(id) {
 			remountOne(pic, d, id, ConditionRunning) // it may need others before it is ready
 		}
 	}
 }
 
-// downOnNode reports whether a replica does not serve although a node has its volumes. A full disk may be why. A pod that is on its way
-// out counts as none: its replica has to be brought back first.
-func downOnNode(pic *picture, id regions.ReplicaID) bool {
-	p := poolNamed(pic, id)
+// isDownWithMountedVolumes reports whether a replica is not ready although a node has its volumes mounted, possibly because they are
+// full. A terminating pod does not count: its replica must be recreated first.
+func (pic *picture) isDownWithMountedVolumes(id regions.ReplicaID) bool {
+	p := pic.findPool(id)
 	return !pic.serves(id) && Mounted(p.site.state, id) && id.Ordinal < p.replicas()
 }
 
-// toRemount returns the replicas that are restarted unless their file systems have grown by then. One without a pod is among them: its
-// next pod may come before the driver has done its part.
-func toRemount(pic *picture) []regions.ReplicaID {
+// replicasToRemount returns the replicas that are restarted unless their file systems have been resized by then. That includes replicas
+// without a pod, whose next pod may start before the CSI driver has expanded the volume.
+func (pic *picture) replicasToRemount() []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, v := range toGrow(pic) {
-		member := v.Replica.Ordinal < poolNamed(pic, v.Replica).members
+	for _, v := range pic.volumesToExpand() {
+		member := v.Replica.Ordinal < pic.findPool(v.Replica).members
 		if pic.RestartToGrow && member && !slices.Contains(out, v.Replica) {
 			out = append(out, v.Replica)
 		}
@@ -108,10 +107,10 @@ func toRemount(pic *picture) []regions.ReplicaID {
 // remount restarts the others, as carefully as an update. It comes after one, whose restarts may have done the same.
 func remount(pic *picture, d *draft) {
 	done := 0
-	for _, id := range toRemount(pic) {
-		if !downOnNode(pic, id) && remountOne(pic, d, id, ConditionReady) {
+	for _, id := range pic.replicasToRemount() {
+		if !pic.isDownWithMountedVolumes(id) && remountOne(pic, d, id, ConditionReady) {
 			checkHealth(pic, d, remountID(id))
-			soak(d, remountID(id), soakTime(pic, done))
+			soak(d, remountID(id), pic.soakDuration(done))
 			done++
 		}
 	}
@@ -130,7 +129,7 @@ func remountOne(pic *picture, d *draft, id regions.ReplicaID, until Condition) b
 		Summary: "Restart " + id.String() + " to expand its file system", Why: "skipped if the file system is already expanded",
 		Disrupts: []regions.ReplicaID{id}, Payload: Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: until},
 	})
-	if d.putOffForDisk(poolNamed(pic, id), step) || !checkGitOps(pic, d, poolNamed(pic, id), step) || !d.keepsPromise(step) {
+	if d.putOffForDisk(pic.findPool(id), step) || !checkGitOps(pic, d, pic.findPool(id), step) || !d.keepsPromise(step) {
 		return false
 	}
 	if until == ConditionReady {

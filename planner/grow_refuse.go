@@ -23,7 +23,7 @@ func checkVolumes(pic *picture, d *draft) {
 		case pic.NewDisks:
 			refuseUnknownClass(pic, d, s)
 		case s.otherVolumes():
-			d.plan.Refusals = append(d.plan.Refusals, slices.Concat(otherDisks(pic, s), growthRefusals(pic, s))...)
+			d.plan.Refusals = append(d.plan.Refusals, slices.Concat(pic.shrinkOrClassChangeRefusals(s), pic.expansionRefusals(s))...)
 		}
 		for _, p := range s.pools {
 			refuseRemake(pic, d, p)
@@ -32,8 +32,7 @@ func checkVolumes(pic *picture, d *draft) {
 	noteVolumes(pic, d)
 }
 
-// otherDisks returns the refusal for volumes that would have to shrink, or to change their class.
-func otherDisks(pic *picture, s *site) []Refusal {
+func (pic *picture) shrinkOrClassChangeRefusals(s *site) []Refusal {
 	refusal := Refusal{Code: "other-disks", Cluster: s.name}
 	switch class, large := s.volumes(regions.OtherClass), s.volumes(regions.TooLarge); {
 	case len(class) > 0:
@@ -43,15 +42,14 @@ func otherDisks(pic *picture, s *site) []Refusal {
 	case len(large) > 0:
 		refusal.Message = fmt.Sprintf("%s: the topology sets the volume size to %s, but %s larger (up to %s): volumes cannot shrink",
 			s.name, large[0].Want.Size, claimsAre(large), largest(large))
-		refusal.Hint = sizeLine(pic, largest(large), []string{s.name}) + ". Alternatively, " + newDisksWay
+		refusal.Hint = pic.setVolumeSizeHint(largest(large), []string{s.name}) + ". Alternatively, " + newDisksWay
 	default:
 		return nil
 	}
 	return []Refusal{refusal}
 }
 
-// growthRefusals returns what keeps the volumes of a cluster from growing.
-func growthRefusals(pic *picture, s *site) []Refusal {
+func (pic *picture) expansionRefusals(s *site) []Refusal {
 	small, offer := s.volumes(regions.TooSmall), pic.Offers[s.name]
 	if len(small) == 0 {
 		return nil
@@ -76,7 +74,7 @@ func growthRefusals(pic *picture, s *site) []Refusal {
 		return cannot(fmt.Sprintf("the CSI driver cannot expand PVC %s to %s: %s", regions.InLine(v.Claim.Name), v.Want.Size,
 			regions.InLine(v.Claim.Resize.Answer)), InfeasibleSizeAdvice())
 	}
-	return inUse(pic, s, small)
+	return pic.offlineExpansionRefusals(s, small)
 }
 
 // InfeasibleSizeHint is the earlier wording of InfeasibleSizeAdvice, kept for API compatibility.
@@ -104,8 +102,8 @@ func rejectedResizeHint(v regions.Volume, answer string) string {
 	return "change the LimitRange, ResourceQuota or admission policy that rejects the request, or set a size that it allows"
 }
 
-// inUse returns the refusal for a volume that has shown that it does not grow while it is mounted, unless people allow restarts.
-func inUse(pic *picture, s *site, small []regions.Volume) []Refusal {
+// offlineExpansionRefusals refuses a volume that cannot be expanded online, unless the user allows restarts.
+func (pic *picture) offlineExpansionRefusals(s *site, small []regions.Volume) []Refusal {
 	at := slices.IndexFunc(small, func(v regions.Volume) bool { return NeedsRemount(pic.Topology, s.state, v, pic.Now) })
 	if at < 0 || pic.RestartToGrow {
 		return nil

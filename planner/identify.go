@@ -5,26 +5,26 @@ import "slices"
 // identify records the database's own ID as soon as a serving replica can tell it. It may be missing from the records after a
 // crash, or if somebody else installed the database.
 func identify(pic *picture, d *draft) {
-	if !databaseKnown(pic) && canIdentify(pic) {
+	if !pic.mayHaveDatabaseID() && pic.canQueryDatabaseID() {
 		recordDatabase(pic, d)
 	}
 }
 
 // identifyLate does the same after everything else, if no replica could tell the ID before.
 func identifyLate(pic *picture, d *draft) {
-	if !databaseKnown(pic) && !canIdentify(pic) {
+	if !pic.mayHaveDatabaseID() && !pic.canQueryDatabaseID() {
 		recordDatabase(pic, d)
 	}
 }
 
-// databaseKnown reports whether the records say which database this is. While a cluster does not answer, its record may say so.
-func databaseKnown(pic *picture) bool { return pic.incomplete() || hasDatabaseID(pic) }
+// mayHaveDatabaseID reports whether a state ConfigMap has the ID, or an unavailable cluster's state ConfigMap may have it.
+func (pic *picture) mayHaveDatabaseID() bool { return pic.incomplete() || pic.hasDatabaseID() }
 
-func hasDatabaseID(pic *picture) bool { return pic.databaseID() != "" }
+func (pic *picture) hasDatabaseID() bool { return pic.databaseID() != "" }
 
-// canIdentify reports whether a replica serves that can tell which database this is. If the database has an init command, that
-// is run in slot 0; otherwise any replica can tell.
-func canIdentify(pic *picture) bool {
+// canQueryDatabaseID reports whether a ready replica can report the ID. An init command must run in seed 0; otherwise any replica will
+// do.
+func (pic *picture) canQueryDatabaseID() bool {
 	if pic.Profile.Hooks.Init == nil {
 		return slices.ContainsFunc(pic.wanted(), pic.serves)
 	}

@@ -146,7 +146,7 @@ func completeInstallation(pic *picture, d *draft) {
 	changeSettings(pic, d)
 	installVoters(pic, d)
 	checkHealth(pic, d, "")
-	if pic.Profile.Hooks.Init == nil && !hasDatabaseID(pic) {
+	if pic.Profile.Hooks.Init == nil && !pic.hasDatabaseID() {
 		recordID(pic, d, "the new database is healthy, but its ID is not in any state ConfigMap yet")
 	}
 }

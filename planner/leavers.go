@@ -73,8 +73,7 @@ func leaversOf(in Input) ([]leaver, Input) {
 	})
 }
 
-// siteOf returns the site of a cluster; nil if it has none.
-func siteOf(pic *picture, cluster string) *site {
+func (pic *picture) findCluster(cluster string) *site {
 	if i := slices.IndexFunc(pic.sites, func(s *site) bool { return s.name == cluster }); i >= 0 {
 		return pic.sites[i]
 	}
@@ -85,23 +84,24 @@ func siteOf(pic *picture, cluster string) *site {
 func forStaying(ops ...operation) []operation {
 	out := make([]operation, len(ops))
 	for i, op := range ops {
-		out[i] = func(pic *picture, d *draft) { op(staying(pic), d) }
+		out[i] = func(pic *picture, d *draft) { op(pic.stateAfterClusterRemoval(), d) }
 	}
 	return out
 }
 
-func staying(pic *picture) *picture {
+func (pic *picture) stateAfterClusterRemoval() *picture {
 	if !slices.ContainsFunc(pic.sites, func(s *site) bool { return s.leaves }) {
 		return pic
 	}
 	out := *pic
-	out.Input, out.removed = Staying(pic.Input), leaversDepart(pic)
+	out.Input, out.removed = Staying(pic.Input), pic.removedClustersHaveReplicas()
 	out.sites, out.answers = slices.DeleteFunc(slices.Clone(pic.sites), func(s *site) bool { return s.leaves }), out.states()
 	return &out
 }
 
-// leaversDepart reports whether replicas are left in a leaving cluster. They go before anything is applied, and so do all others that go.
-func leaversDepart(pic *picture) bool {
+// removedClustersHaveReplicas reports whether replicas remain in a removed cluster. If so, all replicas are removed before anything is
+// applied.
+func (pic *picture) removedClustersHaveReplicas() bool {
 	return slices.ContainsFunc(pic.departing(), func(r replica) bool { return r.pool.site.leaves })
 }
 

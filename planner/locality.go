@@ -12,7 +12,7 @@ import (
 
 // checkLocality refuses if nodes lack the zone label: replicas would get an empty zone without any error.
 func checkLocality(pic *picture, d *draft, s *site) {
-	if sets := formerSets(pic, s); len(sets) > 0 {
+	if sets := pic.previousLocalityStatefulSets(s); len(sets) > 0 {
 		refuseMovedLocality(pic, d, s, sets)
 		return
 	}

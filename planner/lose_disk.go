@@ -61,7 +61,7 @@ func loseDisk(pic *picture, d *draft) {
 
 // poolOf finds the pool of a replica that its StatefulSet asks for.
 func (pic *picture) poolOf(id regions.ReplicaID) (*site, *pool) {
-	if p := poolNamed(pic, id); p != nil && (p.site.away() || id.Ordinal < p.replicas()) {
+	if p := pic.findPool(id); p != nil && (p.site.away() || id.Ordinal < p.replicas()) {
 		return p.site, p
 	}
 	return nil, nil
@@ -74,7 +74,7 @@ func awaitData(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 		return
 	}
 	down := d.members.Down[id]
-	if !down && unverifiedRun(pic) == "" {
+	if !down && pic.unverifiedRun() == "" {
 		d.note(id.String() + " keeps its volume: none of its PVCs is being deleted")
 		return
 	}
@@ -119,7 +119,7 @@ func refuseLosing(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 			Code: "member-lost-its-data", Cluster: s.name,
 			Message: fmt.Sprintf("%s: %s members cannot rejoin with an empty volume, because they would vote again under their old "+
 				"member ID", id, pic.Profile.Name),
-			Hint: wayOn(pic, s, []regions.ReplicaID{id}),
+			Hint: pic.volumeAtRiskHint(s, []regions.ReplicaID{id}),
 		})
 	case claim != "":
 		d.refuse(Refusal{

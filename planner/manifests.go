@@ -24,7 +24,7 @@ func checkManifests(pic *picture, d *draft) {
 		}
 		refuseDataMoves(pic, d, s)
 		for _, f := range manifest.Check(pic.Topology, s.cluster, s.desired) {
-			text := f.String() + sourceOf(pic, s, f)
+			text := f.String() + pic.describeFindingSource(s, f)
 			switch judgeFinding(pic, d, deployed, s, f) {
 			case findingRefused:
 				d.refuse(Refusal{Code: f.Code, Cluster: s.name, Message: s.name + ": " + text, Hint: refusalHint(d, f)})
@@ -78,7 +78,7 @@ func judgeFinding(pic *picture, d *draft, deployed deployedFaults, s *site, f ma
 func judgePlacement(pic *picture, d *draft, deployed deployedFaults, s *site, f manifest.Finding) findingVerdict {
 	ownBase := pic.Topology.Spec.Base != ""
 	switch {
-	case ownBase && (len(deployedWorkloads(pic, s, f.Name)) == 0 || deployed.has(s, f)):
+	case ownBase && (len(pic.deployedWorkloads(s, f.Name)) == 0 || deployed.has(s, f)):
 		return findingIgnored // the plan's survival goal shows the effect
 	case d.plan.Promise.Guaranteed == nil, pic.GoesBack, deployed.has(s, f):
 		return findingNoted
@@ -94,7 +94,7 @@ func leftToAPIServer(s *site, f manifest.Finding) bool {
 		})
 }
 
-func sourceOf(pic *picture, s *site, f manifest.Finding) string {
+func (pic *picture) describeFindingSource(s *site, f manifest.Finding) string {
 	if source := pic.FindingSources[f.Key(s.name)]; source != "" {
 		return " (from " + source + ")"
 	}

@@ -12,7 +12,7 @@ import (
 // refuseDataMoves refuses a change after which a replica would see another part of a PVC, or none, where its data is now.
 func refuseDataMoves(pic *picture, d *draft, s *site) {
 	for _, p := range s.pools {
-		moves := dataMoves(pic, p)
+		moves := pic.dataDirectoryMoves(p)
 		if len(moves) == 0 {
 			continue
 		}
@@ -30,7 +30,7 @@ func refuseDataMoves(pic *picture, d *draft, s *site) {
 	}
 }
 
-func dataMoves(pic *picture, p *pool) []string {
+func (pic *picture) dataDirectoryMoves(p *pool) []string {
 	s := p.site
 	desired := s.desiredSet(p.name)
 	changesConfig := slices.ContainsFunc(s.objects, func(o regions.ObjectState) bool {
@@ -39,18 +39,18 @@ func dataMoves(pic *picture, p *pool) []string {
 	if !pic.initialised || desired == nil || s.emptied || p.live != nil && len(p.outdated()) == 0 && !changesConfig {
 		return nil
 	}
-	next := manifest.NewWorkload(pic.Topology, s.cluster, desired, desiredObjects(pic, s))
+	next := manifest.NewWorkload(pic.Topology, s.cluster, desired, pic.desiredObjects(s))
 	known := map[string][]string{}
 	movesFrom := func(revision string) []string {
 		moves, found := known[revision]
-		if template := revisionTemplate(pic, p, revision); !found && template != nil {
-			moves = manifest.DataMoves(deployedWorkload(pic, p, template, liveObjects(pic, s)), next)
+		if template := pic.revisionTemplate(p, revision); !found && template != nil {
+			moves = manifest.DataMoves(pic.deployedWorkload(p, template, pic.liveObjects(s)), next)
 			known[revision] = moves
 		}
 		return moves
 	}
 	for ordinal := range p.created {
-		moves := movesFrom(replicaRevision(p, ordinal))
+		moves := movesFrom(p.replicaRevision(ordinal))
 		// A replica that failed during an update may return to the mounts that it had before.
 		if reverts := p.live != nil && !p.serves(ordinal) && len(movesFrom(p.live.CurrentRevision)) == 0; len(moves) > 0 && !reverts {
 			return moves

@@ -18,9 +18,9 @@ func (c deployedFaults) in(s *site) []manifest.Finding {
 	if known {
 		return found
 	}
-	t, cluster := deployedTopology(c.pic, s)
+	t, cluster := c.pic.deployedTopology(s)
 	for _, p := range s.pools {
-		for _, w := range deployedWorkloads(c.pic, s, p.name) {
+		for _, w := range c.pic.deployedWorkloads(s, p.name) {
 			found = append(found, w.Under(t, cluster).Findings()...)
 		}
 	}
@@ -33,7 +33,7 @@ func (c deployedFaults) in(s *site) []manifest.Finding {
 
 // deployedTopology returns the topology of the latest run, with which the live objects are compared: against the new one, a changed
 // storage.size would make them look overridden already. Without a usable record it returns the new one.
-func deployedTopology(pic *picture, s *site) (*regions.Topology, regions.Cluster) {
+func (pic *picture) deployedTopology(s *site) (*regions.Topology, regions.Cluster) {
 	if latest, found := regions.LatestTopology(pic.answers, pic.Now); found {
 		if t, problems := regions.Parse([]byte(latest.Text), "topology.yaml"); len(problems.Errors()) == 0 {
 			if c, has := t.ClusterByName(s.name); has {
@@ -50,7 +50,7 @@ func (c deployedFaults) has(s *site, f manifest.Finding) bool {
 	if f.In(c.in(s)) {
 		return true
 	}
-	if f.Kind != "StatefulSet" || len(deployedWorkloads(c.pic, s, f.Name)) > 0 {
+	if f.Kind != "StatefulSet" || len(c.pic.deployedWorkloads(s, f.Name)) > 0 {
 		return false
 	}
 	if slices.ContainsFunc(c.in(s), f.SameFault) {
@@ -62,8 +62,8 @@ func (c deployedFaults) has(s *site, f manifest.Finding) bool {
 }
 
 // deployedWorkloads returns a StatefulSet with each pod template that its replicas run or last ran. It is empty for a new one.
-func deployedWorkloads(pic *picture, s *site, name string) []*manifest.Workload {
-	p := poolNamed(pic, regions.ReplicaID{Cluster: s.name, Pool: name})
+func (pic *picture) deployedWorkloads(s *site, name string) []*manifest.Workload {
+	p := pic.findPool(regions.ReplicaID{Cluster: s.name, Pool: name})
 	if p == nil {
 		return nil
 	}
@@ -74,10 +74,10 @@ func deployedWorkloads(pic *picture, s *site, name string) []*manifest.Workload 
 		replicas = max(replicas, 1) // a StatefulSet without replicas has a template too
 	}
 	for ordinal := range replicas {
-		if revision := replicaRevision(p, ordinal); !slices.Contains(revisions, revision) {
+		if revision := p.replicaRevision(ordinal); !slices.Contains(revisions, revision) {
 			revisions = append(revisions, revision)
-			if template := revisionTemplate(pic, p, revision); template != nil {
-				out = append(out, deployedWorkload(pic, p, template, liveObjects(pic, s)))
+			if template := pic.revisionTemplate(p, revision); template != nil {
+				out = append(out, pic.deployedWorkload(p, template, pic.liveObjects(s)))
 			}
 		}
 	}
@@ -85,7 +85,7 @@ func deployedWorkloads(pic *picture, s *site, name string) []*manifest.Workload 
 }
 
 // replicaRevision returns the revision that a replica runs or, without a pod, the last one that all replicas ran.
-func replicaRevision(p *pool, ordinal int) string {
+func (p *pool) replicaRevision(ordinal int) string {
 	if pod := p.pod(ordinal); pod != nil {
 		return pod.Revision
 	}
@@ -96,7 +96,7 @@ func replicaRevision(p *pool, ordinal int) string {
 }
 
 // revisionTemplate returns the pod template of a revision. If that is gone, it returns the live or the recorded template, or nil.
-func revisionTemplate(pic *picture, p *pool, revision string) map[string]any {
+func (pic *picture) revisionTemplate(p *pool, revision string) map[string]any {
 	if p.live != nil {
 		if at := slices.IndexFunc(p.live.Revisions, func(r regions.Revision) bool { return r.Name == revision }); at >= 0 {
 			return p.live.Revisions[at].Template
@@ -109,7 +109,7 @@ func revisionTemplate(pic *picture, p *pool, revision string) map[string]any {
 }
 
 // deployedWorkload returns a pool's StatefulSet with a pod template, and with the live volume claim templates if there are any.
-func deployedWorkload(pic *picture, p *pool, template map[string]any, objects []map[string]any) *manifest.Workload {
+func (pic *picture) deployedWorkload(p *pool, template map[string]any, objects []map[string]any) *manifest.Workload {
 	set := p.site.desiredSet(p.name)
 	if object := findSetObject(p.site.objects, p.name); object != nil && object.Live != nil {
 		set = object.Live
@@ -121,18 +121,18 @@ func deployedWorkload(pic *picture, p *pool, template map[string]any, objects []
 }
 
 // liveObjects returns the objects of a cluster as they are now. Where one was not read, the desired object stands in for it.
-func liveObjects(pic *picture, s *site) []map[string]any {
+func (pic *picture) liveObjects(s *site) []map[string]any {
 	var out []map[string]any
 	for _, o := range s.objects {
 		if o.Live != nil {
 			out = append(out, o.Live)
 		}
 	}
-	return slices.Concat(out, desiredObjects(pic, s))
+	return slices.Concat(out, pic.desiredObjects(s))
 }
 
 // desiredObjects returns the objects of a cluster as they are after an apply.
-func desiredObjects(pic *picture, s *site) []map[string]any {
+func (pic *picture) desiredObjects(s *site) []map[string]any {
 	return slices.Concat(s.desired, pic.ConfigMaps[s.name])
 }
 
@@ -147,7 +147,7 @@ func ConfigMapsToRead(in Input) map[string][]string {
 			continue
 		}
 		desired := manifest.NewWorkload(pic.Topology, s.cluster, s.desiredSet(p.name), s.desired)
-		for _, w := range append(deployedWorkloads(pic, s, p.name), desired) {
+		for _, w := range append(pic.deployedWorkloads(s, p.name), desired) {
 			for _, name := range w.MissingConfigMaps() {
 				if !slices.Contains(out[s.name], name) {
 					out[s.name] = append(out[s.name], name)

@@ -18,50 +18,50 @@ func refuseDestructiveStarts(pic *picture, d *draft) {
 	checked := map[string]bool{}
 	for _, step := range d.plan.Steps {
 		traits := step.Traits()
-		trackLowestPartition(pic, step, partitions)
+		pic.trackLowestPartition(step, partitions)
 		if traits.Replicas != Restarts && traits.Replicas != Adds {
 			continue
 		}
 		for _, id := range slices.Concat(step.Disrupts, step.Payload.Targets) {
-			p := poolNamed(pic, id)
+			p := pic.findPool(id)
 			if p == nil {
 				continue
 			}
 			partition, lowered := partitions[p]
-			revision := replicaRevision(p, id.Ordinal)
+			revision := p.replicaRevision(id.Ordinal)
 			if lowered && id.Ordinal >= partition || p.replicas() == 0 && !p.comesBackAsBefore() {
 				revision = "" // the desired template
 			}
 			if key := id.Cluster + "/" + id.Pool + "/" + revision; !checked[key] {
 				checked[key] = true
-				refuseDestructiveStart(d, step, id, startingWorkload(pic, p, revision, applies))
+				refuseDestructiveStart(d, step, id, pic.startingWorkload(p, revision, applies))
 			}
 		}
 	}
 }
 
-func trackLowestPartition(pic *picture, step Step, lowest map[*pool]int) {
+func (pic *picture) trackLowestPartition(step Step, lowest map[*pool]int) {
 	to := step.Payload.Partition
 	if to == nil || !step.Traits().Renews {
 		return
 	}
-	p := poolNamed(pic, regions.ReplicaID{Cluster: step.Cluster, Pool: step.Payload.Pool})
+	p := pic.findPool(regions.ReplicaID{Cluster: step.Cluster, Pool: step.Payload.Pool})
 	if before, known := lowest[p]; !known || *to < before {
 		lowest[p] = *to
 	}
 }
 
 // startingWorkload returns what a new pod of a pool is created from. An empty revision stands for the desired template.
-func startingWorkload(pic *picture, p *pool, revision string, applies bool) *manifest.Workload {
-	objects := liveObjects(pic, p.site)
+func (pic *picture) startingWorkload(p *pool, revision string, applies bool) *manifest.Workload {
+	objects := pic.liveObjects(p.site)
 	if applies {
-		objects = desiredObjects(pic, p.site)
+		objects = pic.desiredObjects(p.site)
 	}
 	template := podTemplate(p.site.desiredSet(p.name))
 	if revision != "" {
-		template = revisionTemplate(pic, p, revision)
+		template = pic.revisionTemplate(p, revision)
 	}
-	return deployedWorkload(pic, p, template, objects)
+	return pic.deployedWorkload(p, template, objects)
 }
 
 func refuseDestructiveStart(d *draft, step Step, id regions.ReplicaID, w *manifest.Workload) {

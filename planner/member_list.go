@@ -158,7 +158,7 @@ func offerDynamic(pic *picture, d *draft) {
 		return
 	}
 	if pic.Topology.DeclaresMembers() && pic.Topology.Spec.Base == "" && !pic.GoesBack && len(d.plan.Refusals) == 0 &&
-		len(outdatedReplicas(pic).update) == len(pic.wanted()) {
+		len(pic.outdatedReplicas().update) == len(pic.wanted()) {
 		d.note("this plan restarts every replica anyway, so consider adding " + dynamicLine + " under spec. This setting lets you add, " +
 			"remove and replace members, and prevents replicas with empty volumes from bootstrapping a second database")
 	}

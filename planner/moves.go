@@ -28,7 +28,7 @@ func (pic *picture) canMove() bool {
 // withMoves finds out which members come and go, and takes those that leave out of their pools: all other operations then see the
 // pools as they will be without them. While the database spreads they stay in, since they are updated too.
 func (pic *picture) withMoves() *picture {
-	pic.spreading = onTheWay(pic)
+	pic.spreading = pic.isExpandingRegions()
 	for _, p := range pic.pools() {
 		if !pic.initialised || p.site.away() {
 			continue
@@ -129,7 +129,7 @@ func (p *pool) resize(n int) {
 // isGone reports whether the member of a move has left the database. A move is one cluster's claim, so it can name more members but
 // never hide one that the database lists for the replica. Without a member list, only a deleted PVC shows that the member is gone.
 func (pic *picture) isGone(m regions.Move) bool {
-	members, state := pic.members(), siteOf(pic, m.Replica.Cluster).state
+	members, state := pic.members(), pic.findCluster(m.Replica.Cluster).state
 	hasOldVolume := slices.ContainsFunc(m.Disks, func(disk regions.GivenUp) bool { c := disk.In(state); return c != nil && !c.Terminating })
 	if members == nil {
 		hasVolume := slices.ContainsFunc(claimsOf(state, m.Replica), func(c regions.ClaimState) bool { return !c.Terminating })

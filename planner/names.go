@@ -50,8 +50,7 @@ func HostNow(t *regions.Topology, state regions.ClusterState, id regions.Replica
 	return cmp.Or(HostsNow(t, state)[id], Host(t, id))
 }
 
-// hostNow does the same for a plan, which may give the replica another name.
-func hostNow(pic *picture, id regions.ReplicaID) string {
+func (pic *picture) currentHostname(id regions.ReplicaID) string {
 	return HostNow(pic.Topology, pic.seen(id.Cluster).State, id)
 }
 

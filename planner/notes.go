@@ -53,7 +53,8 @@ func noteOrdered(pic *picture, d *draft) {
 	noted := map[string]bool{}
 	for _, s := range pic.sites {
 		for _, p := range s.pools {
-			if p.live != nil || p.want < 2 || noted[p.name] || elsewhere(pic, p) == 0 || !orderedReady(s.desiredSet(p.name)) {
+			if p.live != nil || p.want < 2 || noted[p.name] || pic.countReplicasInOtherClusters(p) == 0 ||
+				!orderedReady(s.desiredSet(p.name)) {
 				continue
 			}
 			noted[p.name] = true
@@ -72,8 +73,7 @@ func notePitfalls(pic *picture, d *draft) {
 	}
 }
 
-// elsewhere returns how many replicas the pools of this name have in other clusters.
-func elsewhere(pic *picture, p *pool) int {
+func (pic *picture) countReplicasInOtherClusters(p *pool) int {
 	n := -p.want
 	for _, s := range pic.sites {
 		for _, other := range s.pools {
@@ -138,13 +138,13 @@ func noteReadOnly(pic *picture, d *draft) {
 // noteForced notes named managers that own no field with another value, so that nothing can be forced.
 func noteForced(pic *picture, d *draft) {
 	for _, manager := range pic.ForceManagers {
-		if !ownsAnything(pic, manager) && !pic.Offline {
+		if !pic.hasConflictingField(manager) && !pic.Offline {
 			d.note("--force-manager " + manager + " has no effect: no field manager with that name has a conflicting value")
 		}
 	}
 }
 
-func ownsAnything(pic *picture, manager string) bool {
+func (pic *picture) hasConflictingField(manager string) bool {
 	for _, s := range pic.sites {
 		for _, o := range s.objects {
 			for _, c := range o.Conflicts {

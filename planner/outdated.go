@@ -41,12 +41,12 @@ func (o outdated) updatedByRepair() int {
 	return n
 }
 
-func outdatedReplicas(pic *picture) outdated {
+func (pic *picture) outdatedReplicas() outdated {
 	var all outdated
 	for _, s := range pic.sites {
 		var here outdated
 		for _, p := range s.pools {
-			o := outdatedIn(p)
+			o := p.outdatedReplicasInPool()
 			here.stuck, here.update = append(here.stuck, o.stuck...), append(here.update, o.update...)
 		}
 		if pic.Topology.SetPerZone() { // in the order that a single StatefulSet over all zones would have
@@ -59,11 +59,10 @@ func outdatedReplicas(pic *picture) outdated {
 	return all
 }
 
-// outdatedIn sorts the outdated replicas of a pool. A stuck replica gets the new template by its repair if no healthy outdated
-// replica has a higher ordinal; replicas that the StatefulSet does not ask for at present do not count here. With OrderedReady
-// the controller creates a pod only when all lower ones are ready, so the lowest stuck replica is repaired first, and all but
-// the highest are repaired in place.
-func outdatedIn(p *pool) outdated {
+// outdatedReplicasInPool classifies a pool's outdated replicas. A repair applies the new template if no healthy outdated replica within
+// spec.replicas has a higher ordinal. With OrderedReady, the controller creates a pod only when all lower ordinals are ready, so the
+// lowest stuck replica is repaired first, and all but the highest are repaired in place.
+func (p *pool) outdatedReplicasInPool() outdated {
 	var out outdated
 	healthyAbove := false
 	for _, ordinal := range p.outdated() {

@@ -62,7 +62,7 @@ func foresee(pic *picture, d *draft) {
 	}
 	noteRemovalEffects(pic, d)
 	length := d.plan.length(pic.startTime())
-	d.plan.Outlook = &Outlook{Length: length, Waits: waitsOf(pic, d.plan, length), Undo: undo(pic, d.plan)}
+	d.plan.Outlook = &Outlook{Length: length, Waits: pic.expectedWaits(d.plan, length), Undo: pic.undoInstructions(d.plan)}
 }
 
 // startTime returns how long the replicas that run took to start: the median, since one that lost its readiness later shows a
@@ -147,8 +147,8 @@ func (s Step) declaredLength() (time.Duration, bool) {
 	return declared, err == nil && s.Traits().Hook == ""
 }
 
-// waitsOf returns the waits of a run in the order in which they come.
-func waitsOf(pic *picture, p *Plan, length Length) []Await {
+// expectedWaits returns a run's waits in order.
+func (pic *picture) expectedWaits(p *Plan, length Length) []Await {
 	var out []Await
 	for _, s := range p.Steps {
 		if s.Payload.AskedAnew {
@@ -159,7 +159,7 @@ func waitsOf(pic *picture, p *Plan, length Length) []Await {
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.StopsOnPause() || s.Payload.Replaces }) {
 		out = append(out, Await{For: AwaitResume, Why: regions.OneLine(by.Reason())})
 	}
-	if window := windowFor(pic, p, length); window != nil {
+	if window := pic.maintenanceWindowWait(p, length); window != nil {
 		out = append(out, *window)
 	}
 	for _, s := range p.Steps {
@@ -184,9 +184,9 @@ func (pic *picture) regionsOf(s Step) []string {
 	return out
 }
 
-// windowFor returns the window that a run waits for, or the one that closes before the run can end. It returns nil if neither
-// is the case.
-func windowFor(pic *picture, p *Plan, length Length) *Await {
+// maintenanceWindowWait returns the window that a run waits for, or the one that closes before the run can finish. Otherwise it returns
+// nil.
+func (pic *picture) maintenanceWindowWait(p *Plan, length Length) *Await {
 	if pic.Now.IsZero() || !slices.ContainsFunc(p.Steps, func(s Step) bool { return pic.asksFirst(p, s) }) {
 		return nil
 	}

@@ -53,8 +53,8 @@ func (pic *picture) pools() []*pool {
 	return out
 }
 
-// poolNamed returns the pool of a replica; nil if the topology has none.
-func poolNamed(pic *picture, id regions.ReplicaID) *pool {
+// findPool returns a replica's pool, or nil if the topology has none.
+func (pic *picture) findPool(id regions.ReplicaID) *pool {
 	pools := pic.pools()
 	if at := slices.IndexFunc(pools, func(p *pool) bool { return p.site.name == id.Cluster && p.name == id.Pool }); at >= 0 {
 		return pools[at]

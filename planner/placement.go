@@ -52,24 +52,24 @@ func Rules(in Input) []regions.Replication {
 
 func unplaced(in Input) bool { return in.Placing != nil && !in.Placing.Done() }
 
-// awaitsPlaces reports whether the way has come as far as waiting for the data. A replica that is down matters more.
-func awaitsPlaces(pic *picture) bool {
-	if !unplaced(pic.Input) || len(unplaceable(pic)) > 0 {
+// isAwaitingPlacement reports whether the expansion is waiting for data placement. A replica that is down takes priority.
+func (pic *picture) isAwaitingPlacement() bool {
+	if !unplaced(pic.Input) || len(pic.describeUnplaceableData()) > 0 {
 		return false
 	}
 	down := regions.MembersNow(pic.Topology, pic.answers, regions.UnaskedStay).Down
 	return !slices.Contains(slices.Collect(maps.Values(down)), true)
 }
 
-// unplaceable names the data that no waiting would spread.
-func unplaceable(pic *picture) []string {
+// describeUnplaceableData names the data that would never be replicated across regions, however long a run waits.
+func (pic *picture) describeUnplaceableData() []string {
 	layout := regions.DeclaredLayout(pic.Topology)
 	var out []string
 	for _, rule := range pic.Replication {
 		switch name := regions.InLine(rule.Of); {
 		case rule.OneRegion:
 			out = append(out, name+" is constrained to one region")
-		case !isRaised(pic, rule) && !layout.HasPlacesFor(rule.Voters):
+		case !pic.isRuleToRaise(rule) && !layout.HasPlacesFor(rule.Voters):
 			out = append(out, fmt.Sprintf("%s has %s", name, count(rule.Voters, "voter")))
 		}
 	}
@@ -79,8 +79,8 @@ func unplaceable(pic *picture) []string {
 	return out
 }
 
-// isRaised reports whether this is the rule that plans give the voters which it lacks.
-func isRaised(pic *picture, rule regions.Replication) bool {
+// isRuleToRaise reports whether this is the default rule and has fewer voters than survive.voters.
+func (pic *picture) isRuleToRaise(rule regions.Replication) bool {
 	return rule.Of == pic.Profile.Hooks.Replication.Default && rule.Voters < pic.Topology.Spec.Survive.Voters
 }
 
@@ -89,13 +89,13 @@ func noteRules(pic *picture, d *draft) {
 	if !placesData(pic.Input) {
 		return
 	}
-	if stuck := unplaceable(pic); len(stuck) > 0 {
+	if stuck := pic.describeUnplaceableData(); len(stuck) > 0 {
 		d.note("the database cannot tolerate the loss of a region, because " + strings.Join(stuck,
 			"; ") + ". This run therefore does not wait for data to rebalance. To tolerate the loss of a region, change the database's " +
 			"replication settings or the number of replicas")
 	}
 	for _, rule := range pic.Replication {
-		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !isRaised(pic, rule) {
+		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !pic.isRuleToRaise(rule) {
 			d.note(fmt.Sprintf("%s is configured in the database with %s, but survive.voters is %d. quorate does not change that "+
 				"database setting", regions.InLine(rule.Of), count(rule.Voters, "voter"), want))
 		}
@@ -107,7 +107,7 @@ func noteRules(pic *picture, d *draft) {
 
 // placeEarly waits for the data before any replica restarts, if nothing else is left of the way. The restarts can count on a region then.
 func placeEarly(pic *picture, d *draft) {
-	if unplaced(pic.Input) && !lacksPlaces(pic) && place(pic, d) {
+	if unplaced(pic.Input) && !pic.hasExpansionStepsLeft() && place(pic, d) {
 		d.plan.Promise.Replication = d.members.Layout.Replication
 	}
 }
@@ -122,7 +122,7 @@ func placeLate(pic *picture, d *draft) {
 
 // place adds the step if the members of this point of the plan have the places, and reports whether it did.
 func place(pic *picture, d *draft) bool {
-	if !placesData(pic.Input) || d.plan.runs(HookPlacement) || pic.incomplete() || len(unplaceable(pic)) > 0 {
+	if !placesData(pic.Input) || d.plan.runs(HookPlacement) || pic.incomplete() || len(pic.describeUnplaceableData()) > 0 {
 		return false
 	}
 	layout, voters := &d.members.Layout, pic.Topology.Spec.Survive.Voters
@@ -130,7 +130,7 @@ func place(pic *picture, d *draft) bool {
 		return false
 	}
 	if layout.Replication = regions.Placed(layout.Replication); d.plan.runs(HookReplication) {
-		layout.Replication = raisedRules(pic)
+		layout.Replication = pic.raisedReplicationRules()
 	}
 	why := "until the data is replicated, the database does not tolerate the loss of a region"
 	if unplaced(pic.Input) {

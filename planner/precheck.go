@@ -25,8 +25,8 @@ func refuseFailedPrechecks(pic *picture, d *draft) {
 			})
 			continue
 		}
-		writes := plannedWrites(pic, d.plan, s)
-		if refusal := precheckRefusal(pic, d.plan, s, writes); refusal.Code != "" {
+		writes := pic.plannedWrites(d.plan, s)
+		if refusal := pic.precheckRefusal(d.plan, s, writes); refusal.Code != "" {
 			d.refuse(refusal)
 		}
 		notePrecheckGaps(d, s, result, writes)
@@ -34,7 +34,7 @@ func refuseFailedPrechecks(pic *picture, d *draft) {
 }
 
 // precheckRefusal returns the first reason why a cluster would stop the plan; zero if there is none.
-func precheckRefusal(pic *picture, plan *Plan, s *site, writes []regions.PlannedWrite) Refusal {
+func (pic *picture) precheckRefusal(plan *Plan, s *site, writes []regions.PlannedWrite) Refusal {
 	result := pic.Prechecks[s.name]
 	refusal := func(code, message, hint string) Refusal {
 		return Refusal{Code: code, Cluster: s.name, Message: s.name + ": " + message, Hint: hint}
@@ -49,7 +49,7 @@ func precheckRefusal(pic *picture, plan *Plan, s *site, writes []regions.Planned
 	if exceeded := quotaBlockingRecreation(result.Quotas, s.state, writes); exceeded != "" {
 		return refusal("no-room", exceeded, "raise the quota, then re-run the command")
 	}
-	if exceeded := quotaProblem(result, writes, plannedDemand(pic, plan, s)); exceeded != "" {
+	if exceeded := quotaProblem(result, writes, pic.plannedStorageChanges(plan, s)); exceeded != "" {
 		return refusal("no-room", exceeded+" (retained PVCs count too)",
 			"raise the quota, or delete unneeded retained PVCs (`quorate volumes` lists them); then re-run the command")
 	}
@@ -108,7 +108,7 @@ func notePrecheckGaps(d *draft, s *site, result regions.Precheck, writes []regio
 }
 
 // retentionRefusal returns the refusal for a scale-down whose PVs cannot be moved to retained PVCs in a cluster; nil if they can.
-func retentionRefusal(pic *picture, s *site) *Refusal {
+func (pic *picture) retentionRefusal(s *site) *Refusal {
 	var ids []regions.ReplicaID
 	var claims []regions.ClaimState
 	for _, p := range s.pools {

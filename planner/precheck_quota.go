@@ -16,24 +16,23 @@ type storageChange struct {
 	bytes, count int64
 }
 
-// plannedDemand returns how a plan changes the storage usage of a cluster.
-func plannedDemand(pic *picture, plan *Plan, s *site) []storageChange {
+func (pic *picture) plannedStorageChanges(plan *Plan, s *site) []storageChange {
 	var out []storageChange
 	for _, step := range plan.Steps {
 		if step.Cluster != s.name {
 			continue
 		}
-		retained := claimsRetainedBy(pic, step)
+		retained := pic.pvcsRetainedBy(step)
 		out = append(out, retainDemand(retained)...)
 		defaultClass := ""
 		if len(retained) > 0 {
 			defaultClass = retained[0].Class
 		}
-		for _, claim := range claimsCreatedBy(pic, step) {
+		for _, claim := range pic.pvcsCreatedBy(step) {
 			class, size := cmp.Or(textAt(claim, "spec.storageClassName"), defaultClass), textAt(claim, "spec.resources.requests.storage")
 			out = append(out, storageChange{class, regions.Bytes(size), 1})
 		}
-		out = append(out, growthDemand(pic, plan, s, step)...)
+		out = append(out, pic.growthStorageChanges(plan, s, step)...)
 	}
 	return out
 }
@@ -51,8 +50,8 @@ func retainDemand(claims []regions.ClaimState) []storageChange {
 	return out
 }
 
-// growthDemand returns the effect of a step that expands a PVC or adds replicas.
-func growthDemand(pic *picture, plan *Plan, s *site, step Step) []storageChange {
+// growthStorageChanges returns the effect of a step that expands a PVC or adds replicas.
+func (pic *picture) growthStorageChanges(plan *Plan, s *site, step Step) []storageChange {
 	var out []storageChange
 	for _, claim := range s.state.Claims {
 		if more := regions.Bytes(step.Payload.Size) - regions.Bytes(claim.Size); claim.Name == step.Payload.Claim && more > 0 {
@@ -66,7 +65,7 @@ func growthDemand(pic *picture, plan *Plan, s *site, step Step) []storageChange 
 		if len(claimsOf(s.state, id)) > 0 && !slices.Contains(plan.Removed(), id) {
 			continue
 		}
-		for _, template := range poolNamed(pic, id).wantedVolumes() {
+		for _, template := range pic.findPool(id).wantedVolumes() {
 			out = append(out, storageChange{template.Class, regions.Bytes(template.Size), 1})
 		}
 	}

@@ -23,7 +23,7 @@ func WritesToPrecheck(in Input, plan *Plan) map[string][]regions.PlannedWrite {
 	pic, out := newPicture(in), map[string][]regions.PlannedWrite{}
 	for _, s := range pic.sites {
 		// A cluster in which PVCs are only created has no writes to try, but its quotas are needed.
-		if writes := plannedWrites(pic, plan, s); !s.away() && (len(writes) > 0 || len(plannedDemand(pic, plan, s)) > 0) {
+		if writes := pic.plannedWrites(plan, s); !s.away() && (len(writes) > 0 || len(pic.plannedStorageChanges(plan, s)) > 0) {
 			out[s.name] = writes
 		}
 	}
@@ -36,7 +36,7 @@ func (t Traits) destructive() bool {
 }
 
 // plannedWrites returns the writes of a plan in one cluster that admission may deny, other than those of the overlay.
-func plannedWrites(pic *picture, plan *Plan, s *site) []regions.PlannedWrite {
+func (pic *picture) plannedWrites(plan *Plan, s *site) []regions.PlannedWrite {
 	var out []regions.PlannedWrite
 	for _, step := range plan.Steps {
 		t, payload := step.Traits(), step.Payload
@@ -67,18 +67,18 @@ func plannedWrites(pic *picture, plan *Plan, s *site) []regions.PlannedWrite {
 		if t.Replicas == Restarts && (t.KeepsDisks || t.Orphans || payload.LoseDisk) {
 			out = append(out, plannedWrite(regions.WriteDelete, s.objectRef("v1", "Pod", payload.Targets[0].Pod())))
 		}
-		out = append(out, volumeWrites(pic, s, step)...)
+		out = append(out, pic.volumeWrites(s, step)...)
 	}
 	return out
 }
 
 // volumeWrites returns the writes with which a step retains volumes, and those with which the controller then recreates the replica.
-func volumeWrites(pic *picture, s *site, step Step) []regions.PlannedWrite {
-	out := retainWrites(s, claimsRetainedBy(pic, step))
+func (pic *picture) volumeWrites(s *site, step Step) []regions.PlannedWrite {
+	out := retainWrites(s, pic.pvcsRetainedBy(step))
 	if pic.SkipControllerChecks {
 		return out
 	}
-	for _, claim := range claimsCreatedBy(pic, step) {
+	for _, claim := range pic.pvcsCreatedBy(step) {
 		create := plannedWrite(regions.WriteCreate, RefOf(claim))
 		create.Body = claim
 		out = append(out, create)
@@ -89,7 +89,7 @@ func volumeWrites(pic *picture, s *site, step Step) []regions.PlannedWrite {
 	// A pod that cannot be created matters only if data is at stake: otherwise the replica is down either way.
 	id := step.Payload.Targets[0]
 	set := FindSet(s.state, id.Pool)
-	if set != nil && id != pic.DeclaredLost && slices.ContainsFunc(claimsRetainedBy(pic, step), MayBeIntact) {
+	if set != nil && id != pic.DeclaredLost && slices.ContainsFunc(pic.pvcsRetainedBy(step), MayBeIntact) {
 		pod := plannedWrite(regions.WriteReplacementPod, s.objectRef("v1", "Pod", id.Pod()))
 		pod.Body, pod.OwnerUID = s.desiredSet(id.Pool), set.UID
 		out = append(out, pod)
@@ -137,8 +137,8 @@ func claimsOf(state regions.ClusterState, id regions.ReplicaID) []regions.ClaimS
 	return slices.DeleteFunc(slices.Clone(state.Claims), func(c regions.ClaimState) bool { return !regions.ClaimOf(state, c, id) })
 }
 
-// claimsRetainedBy returns the PVCs that a step deletes while it retains their PVs.
-func claimsRetainedBy(pic *picture, step Step) []regions.ClaimState {
+// pvcsRetainedBy returns the PVCs that a step deletes while it retains their PVs.
+func (pic *picture) pvcsRetainedBy(step Step) []regions.ClaimState {
 	if !step.Traits().KeepsDisks || step.Payload.LeaveClaims {
 		return nil
 	}
@@ -146,11 +146,11 @@ func claimsRetainedBy(pic *picture, step Step) []regions.ClaimState {
 	if step.Payload.Replaces {
 		return replacementOf(pic, id).claimsToDiscard()
 	}
-	return claimsOf(siteOf(pic, id.Cluster).state, id)
+	return claimsOf(pic.findCluster(id.Cluster).state, id)
 }
 
-// claimsCreatedBy returns the PVCs that the StatefulSet controller creates for the replica that a step replaces.
-func claimsCreatedBy(pic *picture, step Step) []map[string]any {
+// pvcsCreatedBy returns the PVCs that the StatefulSet controller creates for the replica that a step replaces.
+func (pic *picture) pvcsCreatedBy(step Step) []map[string]any {
 	if !step.Traits().KeepsDisks || !step.Payload.Replaces {
 		return nil
 	}

@@ -56,7 +56,7 @@ func (d *draft) promise(pic *picture) {
 	if shown.Layout.Model == regions.ModelQuorumGroup { // a member without a vote is not missed
 		shown = shown.Moved(pic.answers, nil)
 	}
-	shown.Layout = withRecordedGoal(pic, shown.Layout)
+	shown.Layout = pic.withRecordedGoal(shown.Layout)
 	p.AtRest, p.Now = shown.Layout.Exposure(nil), shown.Exposure()
 	d.plan.Promise = p
 }

@@ -56,7 +56,8 @@ func MayServe(profile kustomize.Profile, silent []string, running []regions.Repl
 func AsksQuorum(in Input) []regions.ReplicaID {
 	pic := newPicture(in)
 	states, silent := pic.whole()
-	if !pic.initialised || !KnowsQuorum(pic.Profile.Hooks) || len(silent) > 0 || len(pic.incompletePools()) == 0 || newDraft(pic).serves() {
+	if !pic.initialised || !KnowsQuorum(pic.Profile.Hooks) || len(silent) > 0 || len(pic.incompletePools()) == 0 ||
+		pic.newPlanBuilder().serves() {
 		return nil
 	}
 	return MayRun(states)

@@ -71,9 +71,9 @@ func formerUIDs(now regions.ClusterState, states []regions.ClusterState) []strin
 	return slices.DeleteFunc(slices.Compact(out), func(uid string) bool { return uid == "" || uid == now.UID })
 }
 
-// recordsOthers reports whether a site's record has the present UID of every cluster that answers, and also says which of them
-// were rebuilt.
-func recordsOthers(pic *picture, s *site) bool {
+// hasCurrentClusterUIDs reports whether a cluster's state ConfigMap has the current UID of every available cluster, and marks the rebuilt
+// ones.
+func (pic *picture) hasCurrentClusterUIDs(s *site) bool {
 	return !slices.ContainsFunc(pic.answers, func(other regions.ClusterState) bool {
 		word := regions.RebuiltNow(other.Cluster, pic.answers)
 		return s.state.Record.Clusters[other.Cluster] != other.UID ||
@@ -97,9 +97,9 @@ func refuseNotRebuilt(pic *picture, d *draft) {
 		case s.away():
 			refusal.Message = fmt.Sprintf("--rebuilt %s: cluster %s is unreachable, so its UID cannot be verified", s.name, s.name)
 			refusal.Hint = "wait until " + s.name + " is reachable, then re-run the command"
-		case recorded != "" || hasWord(pic, s):
+		case recorded != "" || pic.isRecordedAsRebuilt(s):
 			continue // it is refused as the wrong cluster, or --rebuilt counts
-		case len(formerUIDs(s.state, pic.answers)) == 0 && !pinned(pic, s):
+		case len(formerUIDs(s.state, pic.answers)) == 0 && !pic.isRecordedByOtherCluster(s):
 			refusal.Message = fmt.Sprintf("--rebuilt %s: no other cluster has recorded a cluster named %s in its state ConfigMap, so %s "+
 				"cannot be marked as rebuilt", s.name, s.name, s.name)
 		default:
@@ -110,16 +110,14 @@ func refuseNotRebuilt(pic *picture, d *draft) {
 	}
 }
 
-// hasWord reports whether some record says that the cluster that answers was rebuilt, so that an earlier run recorded it, at
-// least in part.
-func hasWord(pic *picture, s *site) bool {
+// isRecordedAsRebuilt reports whether any state ConfigMap marks the current cluster as rebuilt.
+func (pic *picture) isRecordedAsRebuilt(s *site) bool {
 	return slices.ContainsFunc(pic.answers, func(other regions.ClusterState) bool {
 		return other.Record.Rebuilt[s.name].UID == s.state.UID
 	})
 }
 
-// pinned reports whether another cluster has recorded this one.
-func pinned(pic *picture, s *site) bool {
+func (pic *picture) isRecordedByOtherCluster(s *site) bool {
 	return slices.ContainsFunc(pic.answers, func(other regions.ClusterState) bool {
 		return other.Cluster != s.name && other.Record.Clusters[s.name] != ""
 	})
@@ -149,7 +147,7 @@ func refuseForgotten(pic *picture, d *draft) {
 			"the Lease in %s was lost along with the deployment's other objects. The only up-to-date Lease may be in %s, which cannot "+
 			"be reached", enumerate(emptied), names),
 		Hint: "wait until " + names + " can be reached. If you are sure that no other quorate run is active there, exclude that " +
-			"region from the lock quorum: " + withoutHint(pic, silent),
+			"region from the lock quorum: " + pic.excludeRegionCommand(silent),
 	})
 }
 

@@ -59,22 +59,22 @@ func FindCorruption(in Input) *Corruption {
 	if !ChecksCorruption(in) {
 		return nil
 	}
-	return findCorruption(newPicture(in))
+	return newPicture(in).findCorruption()
 }
 
-func findCorruption(pic *picture) *Corruption {
+func (pic *picture) findCorruption() *Corruption {
 	how, members := pic.Profile.Members.Recovery, pic.members()
-	if how == nil || !hasCorruptionAlarm(pic) {
+	if how == nil || !pic.hasCorruptionAlarm() {
 		return nil
 	}
 	corrupt := slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool { return m.Gone || !m.Corrupt })
-	out, intact := &Corruption{Alarm: how.Advice.Alarm, Replicas: replicasOfMembers(corrupt)}, connectedVoters(pic)
+	out, intact := &Corruption{Alarm: how.Advice.Alarm, Replicas: replicasOfMembers(corrupt)}, pic.connectedVoters()
 	if out.NeedsRestore = 2*len(intact) <= len(votingMembers(members)); out.NeedsRestore {
-		running := slices.DeleteFunc(replicasOfMembers(members), func(id regions.ReplicaID) bool { return !isRunning(pic, id) })
+		running := slices.DeleteFunc(replicasOfMembers(members), func(id regions.ReplicaID) bool { return !pic.isRunning(id) })
 		out.Commands = []string{clientCommand(running, how.Advice.Compare)}
 		return out
 	}
-	if id, found := replacementClearingAlarm(pic, corrupt); found {
+	if id, found := pic.replacementClearingAlarm(corrupt); found {
 		out.Commands = []string{replaceCommand(id)}
 		return out
 	}
@@ -99,7 +99,7 @@ func findCorruption(pic *picture) *Corruption {
 
 // replacementClearingAlarm returns the replica whose replacement alone recovers from the alarm: the only corrupt member, or the
 // replica whose interrupted replacement has already removed it.
-func replacementClearingAlarm(pic *picture, corrupt regions.DatabaseMembers) (regions.ReplicaID, bool) {
+func (pic *picture) replacementClearingAlarm(corrupt regions.DatabaseMembers) (regions.ReplicaID, bool) {
 	moves := regions.Moving(pic.answers...)
 	switch {
 	case pic.Topology.DeclaresMembers() || len(corrupt) > 1 || len(moves) > 1:
@@ -108,12 +108,12 @@ func replacementClearingAlarm(pic *picture, corrupt regions.DatabaseMembers) (re
 		removed := len(corrupt) == 0 && len(votingMembers(own)) == 0
 		return id, moves[0].Kind == regions.MoveReplaced && (removed || len(corrupt) == 1 && corrupt[0].Replica == id)
 	case len(corrupt) == 1:
-		return corrupt[0].Replica, poolNamed(pic, corrupt[0].Replica) != nil
+		return corrupt[0].Replica, pic.findPool(corrupt[0].Replica) != nil
 	}
 	return regions.ReplicaID{}, false
 }
 
-func hasCorruptionAlarm(pic *picture) bool {
+func (pic *picture) hasCorruptionAlarm() bool {
 	return slices.ContainsFunc(pic.members(), func(m regions.DatabaseMember) bool { return m.Corrupt })
 }
 
@@ -123,23 +123,23 @@ func votingMembers(members regions.DatabaseMembers) regions.DatabaseMembers {
 
 // connectedVoters returns the voters that are ready and not corrupt. A corruption alarm fails the readiness probe of every member,
 // so while one is active it is enough that the pod runs.
-func connectedVoters(pic *picture) regions.DatabaseMembers {
-	alarm := hasCorruptionAlarm(pic)
+func (pic *picture) connectedVoters() regions.DatabaseMembers {
+	alarm := pic.hasCorruptionAlarm()
 	return slices.DeleteFunc(votingMembers(pic.members()), func(m regions.DatabaseMember) bool {
-		pod := observedPod(pic, m.Replica)
+		pod := pic.observedPod(m.Replica)
 		return m.Corrupt || pod == nil || !pod.Up() && (!alarm || !pod.Running())
 	})
 }
 
-func observedPod(pic *picture, id regions.ReplicaID) *regions.PodState {
+func (pic *picture) observedPod(id regions.ReplicaID) *regions.PodState {
 	if at := slices.IndexFunc(pic.answers, func(s regions.ClusterState) bool { return s.Cluster == id.Cluster }); at >= 0 {
 		return FindPod(pic.answers[at], id)
 	}
 	return nil
 }
 
-func isRunning(pic *picture, id regions.ReplicaID) bool {
-	pod := observedPod(pic, id)
+func (pic *picture) isRunning(id regions.ReplicaID) bool {
+	pod := pic.observedPod(id)
 	return pod != nil && pod.Running()
 }
 
@@ -178,7 +178,7 @@ func removeCommand(how kustomize.Recovery, connected regions.DatabaseMembers, m 
 // refuseDuringCorruption refuses to replace a replica while a corruption alarm is active, unless that recovers from it. No pod is
 // ready then, so a healthy replica would be mistaken for one that is down, and the new member could copy corrupt data.
 func refuseDuringCorruption(pic *picture, d *draft, id regions.ReplicaID) bool {
-	c := findCorruption(pic)
+	c := pic.findCorruption()
 	if c == nil || slices.Equal(c.Commands, []string{replaceCommand(id)}) {
 		return false
 	}
@@ -191,12 +191,12 @@ func refuseDuringCorruption(pic *picture, d *draft, id regions.ReplicaID) bool {
 
 // disarmCorruption adds the step that clears the alarm once the corrupt member is removed. The other members then become ready.
 func disarmCorruption(r replacement, d *draft) {
-	if c := findCorruption(r.picture); c != nil {
+	if c := r.picture.findCorruption(); c != nil {
 		d.link(Step{
 			ID: "disarm", Kind: KindHook, Summary: "Disarm alarm " + c.Alarm, Why: "writes are rejected until the alarm is cleared",
 			Payload: Payload{Hook: HookDisarm, Replaces: true, Targets: []regions.ReplicaID{r.id()}},
 		})
-		d.recovered(replicasOfMembers(connectedVoters(r.picture))...)
+		d.recovered(replicasOfMembers(r.picture.connectedVoters())...)
 		d.plan.Promise.Now = d.members.Exposure(r.id()) // the unready members have been voting all along
 		return
 	}
@@ -204,10 +204,10 @@ func disarmCorruption(r replacement, d *draft) {
 	if r.Profile.Members.Recovery != nil && r.earlier != nil && r.members() != nil && r.isGone(*r.earlier) &&
 		slices.ContainsFunc(r.earlier.Disks, func(disk regions.GivenUp) bool { return disk.In(r.state()) != nil }) {
 		voters := replicasOfMembers(votingMembers(r.members()))
-		d.recovered(slices.DeleteFunc(voters, func(id regions.ReplicaID) bool { return !mayBecomeReady(r.picture, id) })...)
+		d.recovered(slices.DeleteFunc(voters, func(id regions.ReplicaID) bool { return !r.picture.mayBecomeReady(id) })...)
 	}
 }
 
-func mayBecomeReady(pic *picture, id regions.ReplicaID) bool {
-	return isRunning(pic, id) && !observedPod(pic, id).KeepsEnding()
+func (pic *picture) mayBecomeReady(id regions.ReplicaID) bool {
+	return pic.isRunning(id) && !pic.observedPod(id).KeepsEnding()
 }

@@ -80,7 +80,7 @@ func refuseWrongClusters(pic *picture, d *draft) {
 // refuseDroppedObjects refuses if an object with data is missing from the overlay: such objects are never pruned.
 func refuseDroppedObjects(pic *picture, d *draft, s *site) {
 	for _, ref := range s.owned(s.dropped()) {
-		if !hasData(ref) || isFormerSet(pic, ref) {
+		if !hasData(ref) || pic.isPreviousLocalityStatefulSet(ref) {
 			continue
 		}
 		d.refuse(Refusal{

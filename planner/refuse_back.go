@@ -88,12 +88,12 @@ func DowngradeAsks(in Input) *kustomize.Hook {
 	}
 	pic := newPicture(in)
 	if how == nil {
-		if slices.ContainsFunc(upgrades(pic), lowers) {
+		if slices.ContainsFunc(pic.imageChanges(), lowers) {
 			return rules.Version
 		}
 		return nil
 	}
-	if _, raises := raisesVersion(pic); !raises && !slices.ContainsFunc(upgrades(pic), lowers) {
+	if _, raises := pic.raisesDataVersion(); !raises && !slices.ContainsFunc(pic.imageChanges(), lowers) {
 		return nil
 	}
 	return &how.Version
@@ -108,7 +108,7 @@ func lowers(u upgrade) bool {
 // refuseFinalized refuses to put back a version of the database that can no longer read the data: its first replica would not start.
 func refuseFinalized(pic *picture, d *draft) {
 	data := semver.MajorMinor("v" + pic.DataVersion)
-	for _, u := range upgrades(pic) {
+	for _, u := range pic.imageChanges() {
 		if to := kustomize.VersionOf(u.to); data != "" && lowers(u) && semver.Compare(semver.MajorMinor(to), data) < 0 {
 			d.refuse(Refusal{
 				Code: "finalized",

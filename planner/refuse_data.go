@@ -20,7 +20,7 @@ func refuseScaleIn(pic *picture, d *draft, s *site) {
 				Code: "scale-in", Cluster: s.name,
 				Message: fmt.Sprintf("%s: StatefulSet %s was scaled to %d replicas outside quorate%s, but the topology specifies %d",
 					s.name, p.name, p.members, scaledByText(*p.live), p.want),
-				Hint: adoptionHint(pic, p),
+				Hint: pic.manualScaleUpHint(p),
 			})
 		case p.replicas() == p.members:
 			d.refuse(Refusal{
@@ -55,9 +55,8 @@ func (pic *picture) whyNoRemoval() string {
 	return "quorate cannot scale down this database, because it cannot decommission members or move their data"
 }
 
-// adoptionHint is the hint for a pool that somebody scaled up beyond the topology: the edit that adopts the new size, and when
-// the pool may be made smaller again.
-func adoptionHint(pic *picture, p *pool) string {
+// manualScaleUpHint explains how to adopt a manual scale-up into the topology, and how to scale down again.
+func (pic *picture) manualScaleUpHint(p *pool) string {
 	s := p.site
 	place := s.name + " in the topology"
 	if at := pic.ReplicasAt[s.name]; at != "" {
@@ -94,7 +93,7 @@ func noteHistory(pic *picture, d *draft, s *site) {
 		case p.created < p.returns():
 			d.note(fmt.Sprintf("%s: an earlier run did not finish recreating the replicas of StatefulSet %s. The missing replicas count "+
 				"as down and are started first", name, p.name))
-		case p.created < p.members && addsMembers(pic, p): // this is refused elsewhere
+		case p.created < p.members && pic.addsStaticMembers(p): // this is refused elsewhere
 		case p.created < p.members:
 			d.note(fmt.Sprintf("%s: the installation did not finish: %s of StatefulSet %s never started. The missing replicas count as "+
 				"down and are started first", name, replicaCount(p.members-p.created), p.name))

@@ -20,7 +20,7 @@ func refuseOtherIssuer(pic *picture, d *draft, s *site) {
 		}
 		for _, mode := range []string{regions.TLSBuiltin, regions.TLSCertManager, regions.TLSSecret} {
 			if mode != wanted && p.anyRuns(func(template map[string]any) bool { return issuerIn(pic.Topology, s, template) == mode }) {
-				d.refuse(otherIssuer(pic, d.plan.Deployment, s.name, mode))
+				d.refuse(pic.tlsModeChangeRefusal(d.plan.Deployment, s.name, mode))
 				return
 			}
 		}
@@ -41,7 +41,7 @@ func issuerIn(t *regions.Topology, s *site, template map[string]any) string {
 	return regions.TLSBuiltin
 }
 
-func otherIssuer(pic *picture, deployment, cluster, now string) Refusal {
+func (pic *picture) tlsModeChangeRefusal(deployment, cluster, now string) Refusal {
 	wanted := pic.Topology.Spec.TLS.Mode
 	hint := fmt.Sprintf("keep `tls.mode: %s`. To use a different CA, install a new deployment under another name and migrate the data "+
 		"with a backup", now)

@@ -25,7 +25,7 @@ func refuseChangedMembers(pic *picture, d *draft) {
 	}
 	for _, s := range pic.sites {
 		for _, p := range s.pools {
-			added, removed := changedMembers(pic, p)
+			added, removed := pic.diffStaticMembers(p)
 			if len(added)+len(removed) == 0 {
 				continue
 			}
@@ -79,31 +79,31 @@ func refuseEmptiedMembers(pic *picture, d *draft, s *site) {
 	})
 }
 
-// changedMembers compares the list of members in a pool's live template with the desired one.
-func changedMembers(pic *picture, p *pool) (added, removed []string) {
+// diffStaticMembers compares the member list in a pool's live template with the desired one.
+func (pic *picture) diffStaticMembers(p *pool) (added, removed []string) {
 	s := p.site
 	if pic.Topology.Spec.Base != "" && pic.initialised && !s.away() { // their list does not follow the topology
-		return changedNumber(p)
+		return p.diffReplicaCounts()
 	}
 	live := findSetObject(s.objects, p.name)
 	if live == nil || live.Live == nil {
 		return nil, nil
 	}
-	before := listedMembers(pic, live.Live)
+	before := pic.staticMembersOf(live.Live)
 	var after []string
 	for _, object := range s.desired {
 		if ref := RefOf(object); ref.Is("StatefulSet") && ref.Name == p.name {
-			after = listedMembers(pic, object)
+			after = pic.staticMembersOf(object)
 		}
 	}
 	if len(before) == 0 && len(after) > 0 { // runs have written the list so far
-		return changedNumber(p)
+		return p.diffReplicaCounts()
 	}
 	return without(after, before), without(before, after)
 }
 
-// changedNumber compares the replicas that the pool has had with those of the topology.
-func changedNumber(p *pool) (added, removed []string) {
+// diffReplicaCounts compares the replicas that were ever created with those in the topology.
+func (p *pool) diffReplicaCounts() (added, removed []string) {
 	had, wanted := idTexts(p.firstReplicas(p.created)), idTexts(p.firstReplicas(p.want))
 	return without(wanted, had), without(had, wanted)
 }
@@ -116,9 +116,8 @@ func idTexts(ids []regions.ReplicaID) []string {
 	return out
 }
 
-// listedMembers returns the members that a StatefulSet lists, without the schemes of their URLs, since these may change while
-// all replicas run.
-func listedMembers(pic *picture, set map[string]any) []string {
+// staticMembersOf returns the members that a StatefulSet lists, without URL schemes, which may change during a rolling update.
+func (pic *picture) staticMembersOf(set map[string]any) []string {
 	members, _ := pic.Profile.Members.Listed(podTemplate(set))
 	for i, m := range members {
 		members[i] = strings.NewReplacer("https://", "", "http://", "").Replace(m)
@@ -127,9 +126,8 @@ func listedMembers(pic *picture, set map[string]any) []string {
 	return members
 }
 
-// addsMembers reports whether the topology lists members that the pool's replicas do not know yet.
-func addsMembers(pic *picture, p *pool) bool {
-	added, _ := changedMembers(pic, p)
+func (pic *picture) addsStaticMembers(p *pool) bool {
+	added, _ := pic.diffStaticMembers(p)
 	return len(added) > 0
 }
 

@@ -11,7 +11,7 @@ import (
 func refuseMovedNamespace(pic *picture, d *draft, s *site) {
 	state := s.state
 	elsewhere := slices.DeleteFunc(slices.Clone(state.ElsewhereNamespaces), func(namespace string) bool {
-		return slices.ContainsFunc(neighbours(pic, s), func(o *site) bool { return o.cluster.Namespace == namespace })
+		return slices.ContainsFunc(pic.colocatedClusters(s), func(o *site) bool { return o.cluster.Namespace == namespace })
 	})
 	if state.Record.Exists || len(elsewhere) == 0 {
 		return
@@ -24,8 +24,8 @@ func refuseMovedNamespace(pic *picture, d *draft, s *site) {
 	})
 }
 
-// neighbours returns the other sites of the topology that are in the same Kubernetes cluster.
-func neighbours(pic *picture, s *site) []*site {
+// colocatedClusters returns the topology's other clusters that are in the same Kubernetes cluster.
+func (pic *picture) colocatedClusters(s *site) []*site {
 	return slices.DeleteFunc(slices.Clone(pic.sites), func(o *site) bool {
 		return o.cluster.Name == s.name || s.state.UID == "" || o.state.UID != s.state.UID
 	})
@@ -63,11 +63,11 @@ func refuseMovedLocality(pic *picture, d *draft, s *site, sets []string) {
 	})
 }
 
-// formerSets returns the StatefulSets that exist because locality.zone had another value, sorted.
-func formerSets(pic *picture, s *site) []string {
+// previousLocalityStatefulSets returns the StatefulSets that exist because locality.zone had another value, sorted.
+func (pic *picture) previousLocalityStatefulSets(s *site) []string {
 	var sets []string
 	for _, ref := range s.dropped() {
-		if isFormerSet(pic, ref) {
+		if pic.isPreviousLocalityStatefulSet(ref) {
 			sets = append(sets, ref.Name)
 		}
 	}
@@ -80,8 +80,7 @@ func formerSets(pic *picture, s *site) []string {
 	return sets
 }
 
-// isFormerSet reports whether an object is a StatefulSet that exists because locality.zone had another value.
-func isFormerSet(pic *picture, ref regions.ObjectRef) bool {
+func (pic *picture) isPreviousLocalityStatefulSet(ref regions.ObjectRef) bool {
 	return ref.Is("StatefulSet") && pic.Topology.IsFormerPool(ref.Name)
 }
 

@@ -44,7 +44,7 @@ func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 		if !onlyImmutable {
 			refusal.Hint += "; for the immutable field: "
 		}
-		refusal.Hint += immutableHint(s.cluster, o.Ref) + recreateHint(pic, s, o.Ref)
+		refusal.Hint += immutableHint(s.cluster, o.Ref) + pic.recreateStatefulSetHint(s, o.Ref)
 	}
 	if fields := immutableFields(o); len(fields) > 0 && onlyImmutable {
 		var texts []string
@@ -57,10 +57,10 @@ func refuseRejected(pic *picture, d *draft, s *site, o regions.ObjectState) {
 	d.refuse(refusal)
 }
 
-// recreateHint says how to create a StatefulSet again with another value in a field that cannot change, if nothing would be
-// lost: the record says that nobody has begun to initialise a database. With a base of the user's own the record cannot tell:
-// that database may initialise itself, or be older than the record. Members of a fixed list have votes as soon as they start.
-func recreateHint(pic *picture, s *site, ref regions.ObjectRef) string {
+// recreateStatefulSetHint explains how to recreate a StatefulSet to change an immutable field, if the state ConfigMap shows that no
+// initialisation has started. That proves nothing for a user's own base, whose database may initialise itself or predate quorate, or for
+// listed members, which vote as soon as they start.
+func (pic *picture) recreateStatefulSetHint(s *site, ref regions.ObjectRef) string {
 	run, replica := pic.initIntent()
 	if !ref.Is("StatefulSet") || !s.state.Record.Exists || pic.initialised || pic.incomplete() || run+replica != "" ||
 		pic.Topology.ListsMembers() || pic.Topology.Spec.Base != "" {

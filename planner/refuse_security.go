@@ -21,12 +21,12 @@ func refuseChangedSecurity(pic *picture, d *draft, s *site) {
 		}
 		after := securityOf(pic.Topology, wanted)
 		if p.anyRuns(func(template map[string]any) bool { return !understand(securityOf(pic.Topology, template), after) }) {
-			d.refuse(securityChanged(pic, d.plan.Deployment, s.name))
+			d.refuse(pic.tlsToggleRefusal(d.plan.Deployment, s.name))
 		}
 	}
 }
 
-func securityChanged(pic *picture, deployment, cluster string) Refusal {
+func (pic *picture) tlsToggleRefusal(deployment, cluster string) Refusal {
 	mode := pic.Topology.Spec.TLS.Mode
 	now, hint := "run without TLS, but the topology enables it",
 		"set `tls: {mode: disabled}`. To enable TLS, install a new deployment under another name and migrate the data with a backup"

@@ -18,7 +18,7 @@ func refuseFractionalSizes(pic *picture, d *draft) {
 	for _, p := range pic.pools() {
 		for _, v := range p.wantedVolumes() {
 			problem, hint := regions.FractionalSize(v.Size)
-			if problem == "" || p.site.away() || slices.Contains(reported, v.Size) || usesVolumeSize(pic, regions.Bytes(v.Size)) {
+			if problem == "" || p.site.away() || slices.Contains(reported, v.Size) || pic.usesVolumeSize(regions.Bytes(v.Size)) {
 				continue
 			}
 			reported = append(reported, v.Size)
@@ -29,13 +29,13 @@ func refuseFractionalSizes(pic *picture, d *draft) {
 		}
 	}
 	quota := pic.Topology.Spec.DataQuota
-	if problem, hint := regions.FractionalSize(quota); problem != "" && introducesQuota(pic, regions.Bytes(quota)) {
+	if problem, hint := regions.FractionalSize(quota); problem != "" && pic.introducesQuota(regions.Bytes(quota)) {
 		d.refuse(Refusal{Code: regions.CodeFractionalSize, Message: "dataQuota " + problem, Hint: hint})
 	}
 }
 
 // usesVolumeSize reports whether a StatefulSet or a PVC of the deployment already requests this size.
-func usesVolumeSize(pic *picture, bytes int64) bool {
+func (pic *picture) usesVolumeSize(bytes int64) bool {
 	return slices.ContainsFunc(pic.pools(), func(p *pool) bool {
 		claims := regions.VolumesIn(p.site.state, p.name, p.created, p.wantedVolumes())
 		return slices.ContainsFunc(p.liveVolumes(), func(v regions.VolumeTemplate) bool { return regions.Bytes(v.Size) == bytes }) ||
@@ -44,10 +44,10 @@ func usesVolumeSize(pic *picture, bytes int64) bool {
 }
 
 // introducesQuota reports whether the plan installs the database with this quota, or changes to it before any StatefulSet has it.
-func introducesQuota(pic *picture, bytes int64) bool {
+func (pic *picture) introducesQuota(bytes int64) bool {
 	applied := slices.ContainsFunc(pic.pools(), func(p *pool) bool {
 		set := findSetObject(p.site.objects, p.name)
 		return set != nil && configuredQuota(pic.Topology, pic.Profile, podTemplate(set.Live)) == bytes
 	})
-	return !applied && (!pic.initialised || slices.ContainsFunc(quotaChanges(pic), func(q quotaChange) bool { return q.to == bytes }))
+	return !applied && (!pic.initialised || slices.ContainsFunc(pic.quotaChanges(), func(q quotaChange) bool { return q.to == bytes }))
 }

@@ -10,11 +10,11 @@ import (
 // refuseHalfRenamed refuses a way on which some replica would keep its former name, since its update is put off: those that join could
 // not reach it.
 func refuseHalfRenamed(pic *picture, d *draft) {
-	left := slices.DeleteFunc(toRename(pic), func(id regions.ReplicaID) bool {
+	left := slices.DeleteFunc(pic.replicasWithLocalHostnames(), func(id regions.ReplicaID) bool {
 		return slices.ContainsFunc(d.plan.Steps, func(s Step) bool { return slices.Contains(s.Disrupts, id) })
 	})
 	switch {
-	case len(left) == 0 || !grows(pic) || len(d.plan.Refusals) > 0:
+	case len(left) == 0 || !pic.addsReplicas() || len(d.plan.Refusals) > 0:
 	case pic.incomplete():
 		d.refuseAway(pic.away(), "", "new replicas cannot join until every running replica has been restarted with its hostname in the "+
 			"DNS zone. That is not possible now, because "+d.plan.whyAway())

@@ -43,15 +43,15 @@ func handBack(pic *picture, d *draft, p *pool) {
 	case p.atRisk():
 		ids := s.atRisk()
 		d.refuse(Refusal{
-			Code: codeDiskGoes, Cluster: name, Hint: wayOn(pic, s, ids),
+			Code: codeDiskGoes, Cluster: name, Hint: pic.volumeAtRiskHint(s, ids),
 			Message: s.goingText(ids) + ". After `quorate release`, Kubernetes would restart these pods whenever the pod template changes",
 		})
 		return
-	case pending(p) != "":
+	case p.poolPendingUpdateReason() != "":
 		d.refuse(Refusal{
 			Code: "update-pending", Cluster: name,
 			Message: fmt.Sprintf("%s: %s. Releasing the rolling-update partition would restart pods immediately, even if other replicas "+
-				"are down", name, pending(p)),
+				"are down", name, p.poolPendingUpdateReason()),
 			Hint: "finish the update first: quorate apply",
 		})
 		return
@@ -64,8 +64,8 @@ func handBack(pic *picture, d *draft, p *pool) {
 	})
 }
 
-// pending says why a lowered partition would move pods at once. It is empty if it would not.
-func pending(p *pool) string {
+// poolPendingUpdateReason explains why lowering the partition would restart pods immediately, or returns "".
+func (p *pool) poolPendingUpdateReason() string {
 	s := p.site
 	if p.live.ObservedGeneration < p.live.Generation {
 		return fmt.Sprintf("the controller has not processed the latest change to StatefulSet %s yet", p.name)

@@ -52,7 +52,7 @@ func stuckTerminating(d *draft, p *pool) (regions.ReplicaID, bool) {
 func refuseRemake(pic *picture, d *draft, p *pool) {
 	s := p.site
 	set := FindSet(s.state, p.name)
-	remounts := slices.ContainsFunc(toRemount(pic), func(id regions.ReplicaID) bool { return poolNamed(pic, id) == p })
+	remounts := slices.ContainsFunc(pic.replicasToRemount(), func(id regions.ReplicaID) bool { return pic.findPool(id) == p })
 	if set == nil || !p.otherVolumes() && !remounts {
 		return
 	}

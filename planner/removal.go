@@ -64,14 +64,14 @@ func summariseRemoval(pic *picture, d *draft) {
 	if len(removal.Replicas)+len(removal.Clusters) == 0 {
 		return
 	}
-	for _, m := range Expelled(pic.members(), expelled(pic)) {
+	for _, m := range Expelled(pic.members(), pic.clustersToForceRemove()) {
 		if slices.Contains(removal.Clusters, m.Replica.Cluster) {
 			removal.Replicas = append(removal.Replicas, m.Replica)
 		}
 	}
 	slices.SortFunc(removal.Replicas, regions.ReplicaID.Compare)
 	removal.Replicas = slices.Compact(removal.Replicas)
-	removal.After, removal.AddedBy = toleranceAfterwards(staying(pic), d), addingRuns(pic, removal)
+	removal.After, removal.AddedBy = toleranceAfterwards(pic.stateAfterClusterRemoval(), d), pic.findScaleUpRuns(removal)
 	d.plan.Removal = removal
 }
 
@@ -90,8 +90,8 @@ func toleranceAfterwards(pic *picture, d *draft) regions.Exposure {
 	return layout.Exposure(nil)
 }
 
-// addingRuns finds, for each cluster, the latest run that raised its replica count above what the topology declares.
-func addingRuns(pic *picture, removal *Removal) []AddingRun {
+// findScaleUpRuns finds, for each cluster, the latest run that raised its replica count above what the topology declares.
+func (pic *picture) findScaleUpRuns(removal *Removal) []AddingRun {
 	runs, _ := regions.VotesOf(pic.Topology, pic.away()).Runs(pic.answers, pic.Now) // damaged records are left out
 	var out []AddingRun
 	for _, cluster := range removal.AffectedClusters() {
@@ -113,7 +113,7 @@ func addingRuns(pic *picture, removal *Removal) []AddingRun {
 
 // withRecordedGoal returns the layout under the survival goal of the last applied topology, if that is region and this plan removes
 // replicas. The default goal follows the layout, so a file that lacks a region would understate what the database tolerates today.
-func withRecordedGoal(pic *picture, layout regions.Layout) regions.Layout {
+func (pic *picture) withRecordedGoal(layout regions.Layout) regions.Layout {
 	if layout.Promise == regions.FailureRegion || len(pic.leavers)+len(pic.departing()) == 0 {
 		return layout
 	}

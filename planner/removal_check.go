@@ -72,7 +72,7 @@ func removalTargets(in Input, replaced []regions.ReplicaID) (targets []regions.R
 	var ids []string
 	if targets = replaced; len(replaced) == 0 {
 		targets = identities(pic.departing())
-		if clusters := expelled(pic); len(clusters) > 0 {
+		if clusters := pic.clustersToForceRemove(); len(clusters) > 0 {
 			ids = Expelled(pic.members(), clusters).IDs()
 		}
 	}
@@ -108,7 +108,7 @@ func refuseFailedRemovalCheck(pic *picture, d *draft) {
 	})
 	switch {
 	case check.Blocked && step.Payload.Replaces: // expected where the new member is the only place for the data
-	case !check.Blocked && !check.Failed, !remainingReplicasReady(pic, d.plan):
+	case !check.Blocked && !check.Failed, !pic.remainingReplicasReady(d.plan):
 		d.note("the database's dry run of the removal was inconclusive: " + check.Message)
 	case check.Blocked && addsFirst:
 		d.note("the database cannot remove these members yet. This run checks again once the other replicas are ready. The database " +
@@ -131,12 +131,12 @@ func refuseFailedRemovalCheck(pic *picture, d *draft) {
 const codeRemovalRejected = "removal-rejected"
 
 // remainingReplicasReady reports whether every running replica is ready that the plan neither removes nor replaces first.
-func remainingReplicasReady(pic *picture, p *Plan) bool {
+func (pic *picture) remainingReplicasReady(p *Plan) bool {
 	excluded := p.Removed()
 	if at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Payload.Replaces }); at >= 0 {
 		excluded = p.Steps[at].Payload.Targets
 	}
-	return !slices.ContainsFunc(staying(pic).pools(), func(pool *pool) bool {
+	return !slices.ContainsFunc(pic.stateAfterClusterRemoval().pools(), func(pool *pool) bool {
 		return slices.ContainsFunc(pool.firstReplicas(pool.members), func(id regions.ReplicaID) bool {
 			return !pool.serves(id.Ordinal) && !slices.Contains(excluded, id)
 		})

@@ -21,13 +21,12 @@ func noteRemovalEffects(pic *picture, d *draft) {
 		d.note(regions.OneLine(by.Reason()) + ". Run `quorate resume` first. Otherwise, this run will stop before it removes or " +
 			"replaces a member")
 	}
-	if movesData(pic) && slices.ContainsFunc(d.plan.Steps, removesMember) {
+	if pic.removalMovesData() && slices.ContainsFunc(d.plan.Steps, removesMember) {
 		d.note("pod evictions are blocked until the data has moved, which can take hours. Suspend managed node upgrades until this run " +
 			"has finished: EKS fails an upgrade after 15 minutes, and GKE evicts the pods after an hour")
 	}
 }
 
-// movesData reports whether a member has to transfer its data before it is removed.
-func movesData(pic *picture) bool {
+func (pic *picture) removalMovesData() bool {
 	return pic.Profile.Members.List != nil && pic.Profile.Members.List.Holds != ""
 }

@@ -10,11 +10,11 @@ import (
 // replicas, and waits for those that come back by themselves, which may need the others. Then it checks the database's health,
 // which cannot be good before that. If the plan changes no replica, nothing has to wait for one that is down.
 func repair(pic *picture, d *draft) {
-	unverified := unverifiedRun(pic)
-	if stayOut(pic, d); unverified == "" && !replicasChange(pic) && len(d.waits) == 0 {
+	unverified := pic.unverifiedRun()
+	if stayOut(pic, d); unverified == "" && !pic.planChangesReplicas() && len(d.waits) == 0 {
 		return
 	}
-	due, restarted := outdatedReplicas(pic), restart(pic, d)
+	due, restarted := pic.outdatedReplicas(), restart(pic, d)
 	due.stuck = d.mayRepair(due)
 	for _, r := range due.stuck {
 		repairReplica(d, r)
@@ -30,18 +30,18 @@ func repair(pic *picture, d *draft) {
 		return
 	}
 	checkHealth(pic, d, "before")
-	if unverified != "" && (repaired > 0 || canCheck(pic)) {
+	if unverified != "" && (repaired > 0 || pic.hasHealthCheckOrSoak()) {
 		d.note("an earlier run (" + unverified + ") stopped before its final health check; this plan performs that check before " +
 			"restarting any healthy replica")
 	}
 	if repaired > 0 || unverified != "" {
-		soak(d, "before", soakTime(pic, updatedBefore(pic, unverified)+due.updatedByRepair()-1))
+		soak(d, "before", pic.soakDuration(pic.countUnverifiedUpdates(unverified)+due.updatedByRepair()-1))
 	}
 }
 
-// updatedBefore counts the replicas that already run the desired template because of a run that ended before it had checked
-// them. The last of them may be that run's canary. Where all run that template, it leaves out those that have yet to restart to grow.
-func updatedBefore(pic *picture, unverified string) int {
+// countUnverifiedUpdates counts the replicas that an interrupted run updated without a final health check. The last of them may be that
+// run's canary. If all replicas run the desired template, it excludes those that must still restart for a volume expansion.
+func (pic *picture) countUnverifiedUpdates(unverified string) int {
 	n, outdated, members := 0, 0, 0
 	for _, p := range pic.pools() {
 		if unverified != "" && p.live != nil {
@@ -49,7 +49,7 @@ func updatedBefore(pic *picture, unverified string) int {
 		}
 		members += p.members
 	}
-	if left := toRemount(pic); n > 0 && outdated == 0 && len(left) > 0 {
+	if left := pic.replicasToRemount(); n > 0 && outdated == 0 && len(left) > 0 {
 		return members - len(slices.DeleteFunc(left, func(id regions.ReplicaID) bool { return !pic.serves(id) }))
 	}
 	return n
@@ -57,7 +57,7 @@ func updatedBefore(pic *picture, unverified string) int {
 
 // unverifiedRun returns the run that changed replicas but ended before it had checked the database afterwards. It is empty if
 // there is none.
-func unverifiedRun(pic *picture) string {
+func (pic *picture) unverifiedRun() string {
 	for _, s := range pic.answers {
 		if run := s.Record.Database.Unverified; run != "" {
 			return run
@@ -66,9 +66,9 @@ func unverifiedRun(pic *picture) string {
 	return ""
 }
 
-// replicasChange reports whether this plan takes a replica down, starts one, or completes an update.
-func replicasChange(pic *picture) bool {
-	return len(toRemount(pic)) > 0 || slices.ContainsFunc(pic.pools(), func(p *pool) bool {
+// planChangesReplicas reports whether this plan takes a replica down, starts one, or completes an update.
+func (pic *picture) planChangesReplicas() bool {
+	return len(pic.replicasToRemount()) > 0 || slices.ContainsFunc(pic.pools(), func(p *pool) bool {
 		// An earlier update may have reached every replica, but ended before that was seen.
 		unsettled := p.live != nil && !p.leftAlone && p.live.Replicas > 0 && p.live.CurrentRevision != p.target
 		// A StatefulSet that is created again around its pods also starts the missing ones between them.
@@ -143,11 +143,11 @@ func waitForOthers(pic *picture, d *draft) int {
 func bringBack(pic *picture, d *draft) int {
 	n := 0
 	for _, s := range pic.sites {
-		for _, r := range missing(pic, s, (*pool).replicas, pic.begun) {
+		for _, r := range pic.replicasBetween(s, (*pool).replicas, pic.begun) {
 			if r.ordinal < r.pool.members && !d.members.Down[r.id()] {
 				continue // it was started together with the others
 			}
-			what, why := bringBackReason(pic, r)
+			what, why := pic.missingReplicaReason(r)
 			start(d, r, what, why, true)
 			d.recovered(r.id())
 			n++
@@ -178,14 +178,13 @@ func (pic *picture) begun(p *pool) int {
 	return p.members
 }
 
-// bringBackReason says why the plan starts a missing replica.
-func bringBackReason(pic *picture, r replica) (what, why string) {
+func (pic *picture) missingReplicaReason(r replica) (what, why string) {
 	switch {
 	case r.ordinal >= r.pool.members:
 		return "Start", "an earlier run created the StatefulSet but stopped before starting this replica"
 	case r.pool.site.emptied, r.ordinal >= r.pool.created && r.ordinal < r.pool.returns():
 		return "Recover", "the replica is missing, but the other clusters' state ConfigMaps show that " + r.pool.site.name + " had replicas"
-	case r.ordinal >= r.pool.created && addsMembers(pic, r.pool):
+	case r.ordinal >= r.pool.created && pic.addsStaticMembers(r.pool):
 		return "Start", "added in the topology"
 	case r.ordinal >= r.pool.created:
 		return "Start", "the replica is an initial member of the database, but never started"

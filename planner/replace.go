@@ -47,7 +47,7 @@ func (r replacement) plan(d *draft) {
 	if r.among && (len(d.plan.Refusals) > 0 || refuseDuringCorruption(r.picture, d, r.id())) {
 		return
 	}
-	if r.earlier != nil && r.earlier.Ended && hasCorruptionAlarm(r.picture) {
+	if r.earlier != nil && r.earlier.Ended && r.picture.hasCorruptionAlarm() {
 		r.earlier = nil // the new member is corrupt too
 	}
 	if r.earlier != nil && r.earlier.Ended {
@@ -96,7 +96,7 @@ func (r replacement) keepsDisk() bool { return r.hasNewDisk() || r.leavesClaims(
 
 // takesDown reports whether the replica serves with the disk that has to go.
 func (r replacement) takesDown() bool {
-	return r.pool.serves(r.ordinal) && !r.keepsDisk() && !hasCorruptionAlarm(r.picture) &&
+	return r.pool.serves(r.ordinal) && !r.keepsDisk() && !r.picture.hasCorruptionAlarm() &&
 		(r.earlier == nil || r.startsOver() || r.oldDiskInUse())
 }
 
@@ -118,7 +118,7 @@ func (r replacement) step(kind Kind, name, summary string, until Condition) Step
 func (r replacement) giveUp(d *draft) {
 	step := r.step(KindGiveUp, "give-up", "Mark the member and volume of "+r.id().String()+" for replacement", "")
 	step.Why, step.Payload.KeepsDisk = regions.LostDisk(r.state(), r.id()), r.keepsDisk()
-	if c := findCorruption(r.picture); c != nil {
+	if c := r.picture.findCorruption(); c != nil {
 		step.Why = c.Summary()
 	}
 	switch {
@@ -130,8 +130,8 @@ func (r replacement) giveUp(d *draft) {
 	case r.takesDown() && r.among:
 		if step.Why = "its volume size or StorageClass differs from the topology"; !r.follows {
 			r.awaitWhole(d, "before") // an earlier run may have died while the data of another replica was on its way
-			if done := replacedBefore(r.picture); done > 0 && r.earlier == nil {
-				soak(d, r.stepID("before"), soakTime(r.picture, done-1))
+			if done := r.picture.countAlreadyReplaced(); done > 0 && r.earlier == nil {
+				soak(d, r.stepID("before"), r.picture.soakDuration(done-1))
 			}
 		}
 	case r.takesDown():

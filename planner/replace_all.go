@@ -19,7 +19,7 @@ func replaceAll(pic *picture, d *draft) {
 	if !mayReplace(pic, d, "") {
 		return
 	}
-	due := toReplace(pic)
+	due := pic.orderedReplacements()
 	for _, refuse := range []func(*picture, *draft, []replacement){refuseFormerTemplates, refuseUnchecked, refuseEach, refuseNoNewDisks} {
 		if refuse(pic, d, due); len(d.plan.Refusals) > 0 {
 			return
@@ -34,14 +34,14 @@ func replaceAll(pic *picture, d *draft) {
 		r.among, r.follows = true, i > 0
 		r.plan(d)
 		if i < len(due)-1 {
-			soak(d, r.stepID("replaced"), soakTime(pic, i))
+			soak(d, r.stepID("replaced"), pic.soakDuration(i))
 		}
 	}
 }
 
-// toReplace returns the replacements in their order: one that an earlier run began, then that of a replica that is down, then the others
-// as updates take them. If only the last look at the database is left, it returns the replacement that waits for that.
-func toReplace(pic *picture) []replacement {
+// orderedReplacements returns an interrupted replacement first, then replicas that are down, then the others in update order. If only the
+// final health check is left, it returns the replacement that awaits it.
+func (pic *picture) orderedReplacements() []replacement {
 	var begun, down, up, ended []replacement
 	for _, s := range pic.sites {
 		misfits := s.misfits()
@@ -68,8 +68,8 @@ func toReplace(pic *picture) []replacement {
 	return ended
 }
 
-// replacedBefore counts the replicas that a run has replaced which did not come to its end.
-func replacedBefore(pic *picture) int {
+// countAlreadyReplaced counts the replicas that an interrupted run has replaced.
+func (pic *picture) countAlreadyReplaced() int {
 	return len(slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool {
 		earlier := replacementOf(pic, id).earlier
 		return earlier == nil || !earlier.Ended
@@ -118,7 +118,7 @@ func refuseEach(pic *picture, d *draft, due []replacement) {
 		return
 	}
 	// Nothing is waited for before the disk of a replica that is down goes, and the data of another one may still be on its way.
-	early := due[0].earlier == nil && replacedBefore(pic) > 0
+	early := due[0].earlier == nil && pic.countAlreadyReplaced() > 0
 	others := slices.DeleteFunc(pic.wanted(), func(id regions.ReplicaID) bool {
 		return !d.members.Down[id] || !early && (len(due) < 2 || id == due[0].id())
 	})
@@ -148,7 +148,7 @@ func refuseNoNewDisks(pic *picture, d *draft, due []replacement) {
 
 // used returns the bytes of data that the database says the replica has; 0 if it was not asked.
 func (r replacement) used() (bytes int64) {
-	host := hostNow(r.picture, r.id())
+	host := r.picture.currentHostname(r.id())
 	for _, disk := range r.Room.Disks {
 		if disk.Host == host {
 			bytes += disk.Used

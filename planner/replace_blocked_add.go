@@ -19,7 +19,7 @@ func refuseBlockedAdd(r replacement, d *draft) {
 		return
 	}
 	isOwn := func(m regions.DatabaseMember) bool { return m.Replica == r.id() }
-	connected := slices.DeleteFunc(connectedVoters(r.picture), isOwn)
+	connected := slices.DeleteFunc(r.picture.connectedVoters(), isOwn)
 	down := otherVotersDown(r, connected)
 	if len(down) == 0 || len(connected) == 0 {
 		return
@@ -27,7 +27,7 @@ func refuseBlockedAdd(r replacement, d *draft) {
 	title, names := cmp.Or(r.Profile.Running.Title, r.Profile.Name), regions.InLine(joinIDs(replicasOfMembers(down)))
 	hint := fmt.Sprintf("recover %s first. If the data of %s is lost, run `%s`", names, names, strings.Join(commandsForLostVoters(r,
 		connected, down), "`, then `"))
-	version, fixedIn, known := versionBlockingAdd(r.picture, connected)
+	version, fixedIn, known := r.picture.versionBlockingAdd(connected)
 	refusal := Refusal{Code: "member-add-blocked", Cluster: r.id().Cluster, Hint: hint}
 	switch voters := len(slices.DeleteFunc(votingMembers(r.members()), isOwn)); {
 	case fixedIn != "":
@@ -50,7 +50,7 @@ func refuseBlockedAdd(r replacement, d *draft) {
 func otherVotersDown(r replacement, connected regions.DatabaseMembers) regions.DatabaseMembers {
 	return slices.DeleteFunc(votingMembers(r.members()), func(m regions.DatabaseMember) bool {
 		// Once the member is removed, refusing protects nothing, so the run waits for pods that are about to become ready.
-		starting := len(r.members().Of(r.id())) == 0 && mayBecomeReady(r.picture, m.Replica)
+		starting := len(r.members().Of(r.id())) == 0 && r.picture.mayBecomeReady(m.Replica)
 		external := m.Replica == regions.ReplicaID{} // its state is unknown
 		return m.Replica == r.id() || slices.Contains(connected, m) || starting || external
 	})
@@ -61,7 +61,7 @@ func commandsForLostVoters(r replacement, connected, down regions.DatabaseMember
 	var removals, replacements []string
 	for _, m := range down {
 		removals = append(removals, removeCommand(*r.Profile.Members.Recovery, connected, m))
-		if p := poolNamed(r.picture, m.Replica); p != nil && m.Replica.Ordinal < min(p.want, p.replicas()) {
+		if p := r.picture.findPool(m.Replica); p != nil && m.Replica.Ordinal < min(p.want, p.replicas()) {
 			replacements = append(replacements, replaceCommand(m.Replica))
 		}
 	}
@@ -73,10 +73,10 @@ func commandsForLostVoters(r replacement, connected, down regions.DatabaseMember
 
 // versionBlockingAdd returns a version among the members that adds no member while a voter is down, and the release that fixed that.
 // known is false if some member's version cannot be read from its image.
-func versionBlockingAdd(pic *picture, members regions.DatabaseMembers) (version, fixedIn string, known bool) {
+func (pic *picture) versionBlockingAdd(members regions.DatabaseMembers) (version, fixedIn string, known bool) {
 	known = true
 	for _, id := range replicasOfMembers(members) {
-		version = kustomize.VersionOf(observedPod(pic, id).Image)
+		version = kustomize.VersionOf(pic.observedPod(id).Image)
 		fixedIn, exact := pic.Profile.Members.Recovery.AddFixedIn(version)
 		if fixedIn != "" {
 			return version, fixedIn, true

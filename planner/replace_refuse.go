@@ -12,7 +12,7 @@ func newReplacement(pic *picture, d *draft, id regions.ReplicaID) (replacement, 
 	if !mayReplace(pic, d, id.Cluster) {
 		return replacement{}, false
 	}
-	if p := poolNamed(pic, id); p == nil || id.Ordinal >= p.members && p.move(id.Ordinal) == nil {
+	if p := pic.findPool(id); p == nil || id.Ordinal >= p.members && p.move(id.Ordinal) == nil {
 		d.refuse(Refusal{
 			Code: "no-such-replica", Cluster: id.Cluster, Message: fmt.Sprintf("%s is not a database member yet", id),
 			Hint: "specify a replica listed by `quorate status`; to start replicas added to the topology, run `quorate apply`",
@@ -40,7 +40,7 @@ func mayReplace(pic *picture, d *draft, cluster string) bool {
 
 // replacementOf returns the replacement of a replica of the topology, with what an earlier run has on record of it.
 func replacementOf(pic *picture, id regions.ReplicaID) replacement {
-	r := replacement{picture: pic, replica: replica{poolNamed(pic, id), id.Ordinal}}
+	r := replacement{picture: pic, replica: replica{pic.findPool(id), id.Ordinal}}
 	if move := r.state().Record.MoveOf(id); move != nil && move.Kind == regions.MoveReplaced {
 		r.earlier = move
 	}

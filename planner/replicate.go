@@ -23,8 +23,8 @@ func votersStep(want, now int) Step {
 	}
 }
 
-// missingVoters reports whether the database's default rule gives its data fewer voters than the promises assume.
-func missingVoters(pic *picture) bool {
+// isReplicationFactorTooLow reports whether the database's default rule has fewer voters than survive.voters.
+func (pic *picture) isReplicationFactorTooLow() bool {
 	how := pic.Profile.Hooks.Replication
 	return how != nil && len(pic.Replication) > 0 && regions.VotersOf(pic.Replication, how.Default) < pic.Topology.Spec.Survive.Voters
 }
@@ -33,15 +33,15 @@ func missingVoters(pic *picture) bool {
 // it only adds a note, since the change copies data.
 func raiseVoters(pic *picture, d *draft) {
 	want := pic.Topology.Spec.Survive.Voters
-	updates := len(outdatedReplicas(pic).update) > 0
+	updates := len(pic.outdatedReplicas().update) > 0
 	switch {
-	case !missingVoters(pic), pic.spreading:
-	case (updates || grows(pic)) && putOffWhileSilent(pic, d, votersStep(want,
+	case !pic.isReplicationFactorTooLow(), pic.spreading:
+	case (updates || pic.addsReplicas()) && putOffWhileSilent(pic, d, votersStep(want,
 		regions.VotersOf(pic.Replication, pic.Profile.Hooks.Replication.Default))):
 	case updates && len(d.members.Layout.Members) >= want:
 		addVoters(pic, d)
 		countRaised(pic, d)
-	case !updates && !grows(pic):
+	case !updates && !pic.addsReplicas():
 		d.note(fmt.Sprintf("the database keeps %d voting replicas of %s, but survive.voters is %d. The next update or scale-up raises "+
 			"the replication factor", regions.VotersOf(pic.Replication,
 			pic.Profile.Hooks.Replication.Default), pic.Profile.Hooks.Replication.Default, want))
@@ -50,8 +50,9 @@ func raiseVoters(pic *picture, d *draft) {
 
 // raiseVotersFirst does so for a database that spreads: once its new regions are there, and before the replicas that are too many leave.
 func raiseVotersFirst(pic *picture, d *draft) {
-	if pic.spreading && missingVoters(pic) && len(pic.wanted()) >= pic.Topology.Spec.Survive.Voters && !putOffWhileSilent(pic, d,
-		votersStep(pic.Topology.Spec.Survive.Voters, regions.VotersOf(pic.Replication, pic.Profile.Hooks.Replication.Default))) {
+	if pic.spreading && pic.isReplicationFactorTooLow() && len(pic.wanted()) >= pic.Topology.Spec.Survive.Voters &&
+		!putOffWhileSilent(pic, d, votersStep(pic.Topology.Spec.Survive.Voters,
+			regions.VotersOf(pic.Replication, pic.Profile.Hooks.Replication.Default))) {
 		addVoters(pic, d)
 	}
 }
@@ -59,13 +60,13 @@ func raiseVotersFirst(pic *picture, d *draft) {
 // raiseVotersLate does the same once the plan has added enough replicas for it.
 func raiseVotersLate(pic *picture, d *draft) {
 	early := d.plan.runs(HookReplication)
-	if missingVoters(pic) && !pic.incomplete() && !early && grows(pic) && len(pic.wanted()) >= pic.Topology.Spec.Survive.Voters {
+	if pic.isReplicationFactorTooLow() && !pic.incomplete() && !early && pic.addsReplicas() &&
+		len(pic.wanted()) >= pic.Topology.Spec.Survive.Voters {
 		addVoters(pic, d)
 	}
 }
 
-// grows reports whether the plan adds replicas.
-func grows(pic *picture) bool {
+func (pic *picture) addsReplicas() bool {
 	return slices.ContainsFunc(pic.pools(), func(p *pool) bool { return !p.site.away() && p.want > p.members })
 }
 
@@ -78,12 +79,11 @@ func addVoters(pic *picture, d *draft) {
 // countRaised computes the exposure of all steps that take replicas down with the voters that the plan's first steps add.
 // Voters that are added late only count for the next plan, since a run applies the same rules to all its steps.
 func countRaised(pic *picture, d *draft) {
-	d.members.Layout.Replication = raisedRules(pic)
+	d.members.Layout.Replication = pic.raisedReplicationRules()
 	d.plan.Promise.Replication = d.members.Layout.Replication
 }
 
-// raisedRules returns the rules of the database once it has the voters that it lacks.
-func raisedRules(pic *picture) []regions.Replication {
+func (pic *picture) raisedReplicationRules() []regions.Replication {
 	rules := slices.Clone(pic.Replication)
 	for i := range rules {
 		if rules[i].Of == pic.Profile.Hooks.Replication.Default {

@@ -71,10 +71,10 @@ func (r Restart) plan(pic *picture, d *draft) {
 	}
 	now.mend(pic, d)
 	for _, one := range now.up {
-		step := restartStep(pic, one)
+		step := pic.restartStep(one)
 		if now.takes(d, one, step) {
 			checkHealth(pic, d, step.ID)
-			soak(d, step.ID, soakTime(pic, now.done-1))
+			soak(d, step.ID, pic.soakDuration(now.done-1))
 		}
 	}
 	if !now.left {
@@ -177,13 +177,13 @@ func (now *round) named() []regions.ReplicaID {
 func (now *round) mend(pic *picture, d *draft) {
 	mended := 0
 	for _, one := range now.down {
-		if now.takes(d, one, restartStep(pic, one)) {
+		if now.takes(d, one, pic.restartStep(one)) {
 			mended++
 		} else {
 			d.waits[one.id()] = true
 		}
 	}
-	waited, unverified := waitForOthers(pic, d), unverifiedRun(pic)
+	waited, unverified := waitForOthers(pic, d), pic.unverifiedRun()
 	if len(d.waits) > 0 || mended+waited+len(now.up) == 0 && unverified == "" {
 		return
 	}
@@ -192,7 +192,7 @@ func (now *round) mend(pic *picture, d *draft) {
 		d.note("an earlier run (" + unverified + ") stopped before its final health check; this plan performs that check first")
 	}
 	if mended+waited > 0 || unverified != "" {
-		soak(d, "before", soakTime(pic, now.done-1))
+		soak(d, "before", pic.soakDuration(now.done-1))
 	}
 }
 
@@ -216,7 +216,7 @@ func (now *round) takes(d *draft, one replica, step Step) bool {
 	return false
 }
 
-func restartStep(pic *picture, one replica) Step {
+func (pic *picture) restartStep(one replica) Step {
 	id, why, until := one.id(), "", ConditionReady
 	switch {
 	case !one.pool.serves(one.ordinal):

@@ -37,7 +37,7 @@ func refuseWithoutRoom(pic *picture, d *draft, leaving []regions.ReplicaID, who 
 	}
 	var hosts []string
 	for _, id := range leaving {
-		hosts = append(hosts, hostNow(pic, id))
+		hosts = append(hosts, pic.currentHostname(id))
 	}
 	pic.Room.refuseData(d, hosts, who)
 	pic.Room.refuseLoad(d, hosts, pic.Profile.Hooks.Stores, who)

@@ -27,7 +27,7 @@ func (pic *picture) turnToLeave() turnToLeave {
 		return leaveLast
 	case pic.lacksReplicas():
 		return leaveRepaired
-	case !grows(pic), pic.halfOut(), pic.mustLeaveFirst(), founding:
+	case !pic.addsReplicas(), pic.halfOut(), pic.mustLeaveFirst(), founding:
 		return leaveFirst
 	}
 	return leaveLast
@@ -99,25 +99,25 @@ func scaleIn(pic *picture, d *draft) {
 	refuseRemoval(pic, d, left)
 	if pic.turnToLeave() != leaveLast && !pic.halfOut() {
 		checkHealth(pic, d, "leave")
-		if pic.turnToLeave() == leaveFirst && unverifiedRun(pic) != "" { // a run has ended between two removals
+		if pic.turnToLeave() == leaveFirst && pic.unverifiedRun() != "" { // a run has ended between two removals
 			soak(d, "leave", pic.Topology.Spec.Rollout.SoakDuration())
 		}
 	}
 	// New replicas come last only because a member is half out, and follow at once: what is left in between is not for all times.
-	passing := slices.ContainsFunc(left, replica.removalStarted) && grows(pic) && !pic.mustLeaveFirst()
+	passing := slices.ContainsFunc(left, replica.removalStarted) && pic.addsReplicas() && !pic.mustLeaveFirst()
 	for len(left) > 0 {
 		group := left
 		if !pic.Profile.Members.Together {
 			group = []replica{nextToLeave(pic, d, left)}
 		}
 		left = slices.DeleteFunc(slices.Clone(left), func(r replica) bool { return slices.Contains(group, r) })
-		step := removeStep(pic, group)
+		step := pic.decommissionStep(group)
 		step.Payload.Last = pic.spreading
 		step.Exposure = d.regroup(pic, nil, step.Payload.Targets)
 		refuseWeaker(pic, d, step, len(left) == 0 && !passing)
 		d.link(step)
 		for _, r := range group {
-			d.link(shrinkStep(pic, r))
+			d.link(pic.scaleDownStep(r))
 		}
 		if !slices.ContainsFunc(left, replica.moves) {
 			checkHealth(pic, d, step.ID)
@@ -148,7 +148,7 @@ func nextToLeave(pic *picture, d *draft, left []replica) replica {
 	})
 }
 
-func removeStep(pic *picture, group []replica) Step {
+func (pic *picture) decommissionStep(group []replica) Step {
 	ids, s := identities(group), group[0].pool.site
 	step := Step{
 		ID: "remove", Kind: KindRemove, Summary: "Decommission " + joinIDs(ids),
@@ -167,7 +167,7 @@ func removeStep(pic *picture, group []replica) Step {
 	return step
 }
 
-func shrinkStep(pic *picture, r replica) Step {
+func (pic *picture) scaleDownStep(r replica) Step {
 	id, replicas := r.id(), r.ordinal
 	step := Step{
 		ID: id.Cluster + "/shrink/" + id.Pod(), Kind: KindShrink, Cluster: id.Cluster, Region: r.pool.site.region,
@@ -175,7 +175,7 @@ func shrinkStep(pic *picture, r replica) Step {
 		Why:     fmt.Sprintf("replicas %d → %d, once another region confirms that the member is decommissioned", replicas+1, replicas),
 		Payload: Payload{Pool: id.Pool, Replicas: &replicas, Targets: []regions.ReplicaID{id}},
 	}
-	if pic.LeaveClaims && retentionRefusal(pic, r.pool.site) != nil {
+	if pic.LeaveClaims && pic.retentionRefusal(r.pool.site) != nil {
 		step.Summary, step.Payload.LeaveClaims = "Delete pod "+id.String()+" and keep its PVC under the same name", true
 	}
 	return step

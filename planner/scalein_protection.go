@@ -11,17 +11,17 @@ import (
 // codeRemovalNotAllowed is the refusal of a removal that scale-in protection blocks.
 const codeRemovalNotAllowed = "removal-not-allowed"
 
-// scaleInProtected reports whether scale-in protection applies to this run. A topology can turn it on at once, but turns it off only for
+// isScaleInProtected reports whether scale-in protection applies to this run. A topology can turn it on at once, but turns it off only for
 // later runs. If the clusters are evenly split, it applies.
-func scaleInProtected(pic *picture) bool {
-	protected, total := countScaleInRecords(pic, isProtected)
-	return declaredProtection(pic) == regions.ScaleInProtectionEnabled || protected > 0 && 2*protected >= total
+func (pic *picture) isScaleInProtected() bool {
+	protected, total := pic.countScaleInRecords(isProtected)
+	return pic.declaredProtection() == regions.ScaleInProtectionEnabled || protected > 0 && 2*protected >= total
 }
 
 func isProtected(r regions.ScaleInRecord) bool { return r.Protected }
 
 // declaredProtection returns spec.scaleInProtection. A rollback ignores the value in the topology that it restores.
-func declaredProtection(pic *picture) string {
+func (pic *picture) declaredProtection() string {
 	if pic.GoesBack {
 		return ""
 	}
@@ -30,18 +30,18 @@ func declaredProtection(pic *picture) string {
 
 // protectionToRecord returns the setting that every cluster should store after the run; empty: each keeps its own. Without the field,
 // the majority's setting is copied to new clusters.
-func protectionToRecord(pic *picture) string {
-	if declared := declaredProtection(pic); declared != "" {
+func (pic *picture) protectionToRecord() string {
+	if declared := pic.declaredProtection(); declared != "" {
 		return declared
 	}
-	if protected, total := countScaleInRecords(pic, isProtected); 2*protected > total {
+	if protected, total := pic.countScaleInRecords(isProtected); 2*protected > total {
 		return regions.ScaleInProtectionEnabled
 	}
 	return ""
 }
 
 // countScaleInRecords counts the reachable clusters whose record matches, and all to which a run has applied the deployment.
-func countScaleInRecords(pic *picture, matches func(regions.ScaleInRecord) bool) (matching, total int) {
+func (pic *picture) countScaleInRecords(matches func(regions.ScaleInRecord) bool) (matching, total int) {
 	for _, state := range pic.answers {
 		if len(state.Record.Clusters) == 0 {
 			continue
@@ -56,8 +56,8 @@ func countScaleInRecords(pic *picture, matches func(regions.ScaleInRecord) bool)
 
 // isApprovedInMajority reports whether a majority of clusters recorded an approval for everything that is removed from one cluster.
 // Unreachable clusters count against it.
-func isApprovedInMajority(pic *picture, removal *Removal, cluster string) bool {
-	approved, total := countScaleInRecords(pic, func(r regions.ScaleInRecord) bool {
+func (pic *picture) isApprovedInMajority(removal *Removal, cluster string) bool {
+	approved, total := pic.countScaleInRecords(func(r regions.ScaleInRecord) bool {
 		if slices.Contains(removal.Clusters, cluster) {
 			return slices.Contains(r.ApprovedClusters, cluster)
 		}
@@ -76,11 +76,11 @@ func isApprovedInMajority(pic *picture, removal *Removal, cluster string) bool {
 // requireRemovalApproval refuses a removal from clusters that the user has not named, or leaves them for the caller to prompt for.
 func requireRemovalApproval(pic *picture, d *draft) {
 	removal := d.plan.Removal
-	if removal == nil || !scaleInProtected(pic) {
+	if removal == nil || !pic.isScaleInProtected() {
 		return
 	}
 	needed := slices.DeleteFunc(removal.AffectedClusters(), func(cluster string) bool {
-		return isApprovedInMajority(pic, removal, cluster)
+		return pic.isApprovedInMajority(removal, cluster)
 	})
 	if len(needed) < len(removal.AffectedClusters()) {
 		d.note("--allow-removal is not needed, because you approved this removal for an earlier run that did not finish. To withdraw " +
@@ -92,13 +92,13 @@ func requireRemovalApproval(pic *picture, d *draft) {
 	case pic.PromptsForRemoval:
 		removal.Unconfirmed = missing
 	default:
-		d.refuse(removalRefusal(pic, removal, missing, needed))
+		d.refuse(pic.removalNotAllowedRefusal(removal, missing, needed))
 	}
 }
 
-func removalRefusal(pic *picture, removal *Removal, missing, needed []string) Refusal {
+func (pic *picture) removalNotAllowedRefusal(removal *Removal, missing, needed []string) Refusal {
 	state, hint := "enabled", "if the removal is intended, re-run with "+strings.Join(allowRemovalFlags(needed), " ")
-	if declaredProtection(pic) == regions.ScaleInProtectionDisabled {
+	if pic.declaredProtection() == regions.ScaleInProtectionDisabled {
 		state = "still enabled (disabling it takes effect from the next run)"
 	}
 	if !pic.GoesBack {
@@ -124,10 +124,10 @@ func recordScaleInState(pic *picture, d *draft) {
 	if len(d.waits) > 0 {
 		return // the plan stops early, and an approved removal is still to be resumed
 	}
-	final := regions.ScaleInUpdate{Protection: protectionToRecord(pic)}
+	final := regions.ScaleInUpdate{Protection: pic.protectionToRecord()}
 	var first regions.ScaleInUpdate
 	summary := "Clear the approval of an earlier removal"
-	if removal := d.plan.Removal; removal != nil && scaleInProtected(pic) {
+	if removal := d.plan.Removal; removal != nil && pic.isScaleInProtected() {
 		first.Replicas, first.Clusters, summary = removal.Replicas, removal.Clusters, "Record the approval of this removal"
 		if final.Protection == regions.ScaleInProtectionEnabled {
 			first.Protection = final.Protection

@@ -35,7 +35,7 @@ func refuseRemoval(pic *picture, d *draft, leaving []replica) {
 	if !pic.halfOut() && !pic.spreading {
 		refuseUnsettled(pic, d)
 	}
-	if pic.turnToLeave() != leaveLast || !grows(pic) {
+	if pic.turnToLeave() != leaveLast || !pic.addsReplicas() {
 		refuseNoRoomLeft(pic, d, identities(leaving))
 	}
 }
@@ -75,7 +75,7 @@ func refuseKeeping(pic *picture, d *draft, leaving []replica) {
 		if len(here) == 0 {
 			continue
 		}
-		r, refusal := here[0], retentionRefusal(pic, s)
+		r, refusal := here[0], pic.retentionRefusal(s)
 		if refusal == nil {
 			continue
 		}
@@ -129,7 +129,7 @@ func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
 		return
 	}
 	hint := "remove fewer replicas, or lower the survival goal (spec.survive)"
-	if grows(pic) {
+	if pic.addsReplicas() {
 		hint = "add the new replicas in a separate run first, then scale down"
 	}
 	d.refuse(Refusal{

@@ -31,7 +31,7 @@ func scaleOut(pic *picture, d *draft) {
 func toAdd(pic *picture, d *draft, evenly bool) iter.Seq[replica] {
 	var queues [][]replica
 	for _, s := range pic.sites {
-		if queue := missing(pic, s, pic.begun, func(p *pool) int { return p.want }); !s.away() && len(queue) > 0 {
+		if queue := pic.replicasBetween(s, pic.begun, func(p *pool) int { return p.want }); !s.away() && len(queue) > 0 {
 			queues = append(queues, queue)
 		}
 	}
@@ -54,8 +54,8 @@ func toAdd(pic *picture, d *draft, evenly bool) iter.Seq[replica] {
 	}
 }
 
-// missing returns the replicas of a site between two counts of each of its pools, in the order in which they start.
-func missing(pic *picture, s *site, from, to func(*pool) int) []replica {
+// replicasBetween returns a cluster's replicas between two counts per pool, in start order.
+func (pic *picture) replicasBetween(s *site, from, to func(*pool) int) []replica {
 	var out []replica
 	for _, p := range s.pools {
 		for ordinal := from(p); ordinal < to(p); ordinal++ {

@@ -67,6 +67,6 @@ func (pic *picture) keptAt() string {
 	if record := regions.RecordedUpgrade(pic.answers); record != nil {
 		return record.From
 	}
-	from, _ := raisesVersion(pic)
+	from, _ := pic.raisesDataVersion()
 	return cmp.Or(pic.DataVersion, from)
 }

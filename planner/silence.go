@@ -37,7 +37,7 @@ func refuseSilence(pic *picture, d *draft) {
 		hint := d.plan.comeBack()
 		if len(d.plan.Mute()) > 0 {
 			hint += ". If you are sure that no other quorate run is active there, exclude the unreachable region from the lock " +
-				"quorum: " + withoutHint(pic, silent)
+				"quorum: " + pic.excludeRegionCommand(silent)
 		}
 		d.refuse(Refusal{
 			Code: "no-majority", Cluster: silent[0], Hint: hint,
@@ -55,7 +55,7 @@ func (d *draft) refuseAway(away []string, step, message string) {
 	})
 }
 
-func withoutHint(pic *picture, silent []string) string {
+func (pic *picture) excludeRegionCommand(silent []string) string {
 	command := []string{"quorate apply"}
 	for _, region := range pic.Topology.Spec.Regions {
 		if slices.ContainsFunc(region.Clusters, func(c regions.Cluster) bool { return slices.Contains(silent, c.Name) }) {
@@ -130,7 +130,7 @@ func putOffWhileSilent(pic *picture, d *draft, s Step) bool {
 // dropIdle removes the checks and settings that belong to an update if all its other steps are put off: running the same
 // command again while a cluster is silent then does not repeat them.
 func dropIdle(pic *picture, d *draft) {
-	if len(d.plan.Held) == 0 || unverifiedRun(pic) != "" || slices.ContainsFunc(d.plan.Steps, Step.ChangesReplicas) {
+	if len(d.plan.Held) == 0 || pic.unverifiedRun() != "" || slices.ContainsFunc(d.plan.Steps, Step.ChangesReplicas) {
 		return
 	}
 	needs := map[string][]string{} // what each removed step needed

@@ -13,8 +13,7 @@ import (
 // first get their names in the zone, in an ordinary update, and only then do others join. Those that are too many are updated like all
 // others, since the new ones must reach them, and leave last.
 
-// toRename returns the replicas that still run under names of their own cluster.
-func toRename(pic *picture) []regions.ReplicaID {
+func (pic *picture) replicasWithLocalHostnames() []regions.ReplicaID {
 	if !regions.Spreads(pic.Topology) {
 		return nil
 	}
@@ -30,9 +29,8 @@ func toRename(pic *picture) []regions.ReplicaID {
 	return out
 }
 
-// onTheWay reports whether a plan takes the database further over its regions. A member that is half out has to go first, and so do
-// those of a cluster that leaves.
-func onTheWay(pic *picture) bool {
+// isExpandingRegions reports whether the plan continues a multi-region expansion. Unfinished removals of members or clusters go first.
+func (pic *picture) isExpandingRegions() bool {
 	moves := regions.Moving(pic.answers...)
 	half := func(kind regions.MoveKind) bool {
 		return slices.ContainsFunc(moves, func(m regions.Move) bool { return m.Kind == kind })
@@ -40,12 +38,12 @@ func onTheWay(pic *picture) bool {
 	if !regions.Spreads(pic.Topology) || !pic.initialised || half(regions.MoveLeaves) || len(pic.leavers) > 0 {
 		return false
 	}
-	return lacksPlaces(pic) || half(regions.MoveJoins) || awaitsPlaces(pic)
+	return pic.hasExpansionStepsLeft() || half(regions.MoveJoins) || pic.isAwaitingPlacement()
 }
 
-// lacksPlaces reports whether the database cannot spread its data by itself yet.
-func lacksPlaces(pic *picture) bool {
-	return len(toRename(pic)) > 0 || grows(pic) || missingVoters(pic)
+// hasExpansionStepsLeft reports whether hostnames, replicas or voters must still change before the database can place its data.
+func (pic *picture) hasExpansionStepsLeft() bool {
+	return len(pic.replicasWithLocalHostnames()) > 0 || pic.addsReplicas() || pic.isReplicationFactorTooLow()
 }
 
 // promiseOnTheWay lowers what is promised during restarts to what the replicas that there are can keep: the regions that the topology
@@ -55,7 +53,7 @@ func promiseOnTheWay(pic *picture, d *draft) {
 	if !pic.spreading || layout.Model == regions.ModelNone {
 		return
 	}
-	if !lacksPlaces(pic) {
+	if !pic.hasExpansionStepsLeft() {
 		layout.Replication = regions.Placed(layout.Replication) // the plan waits for that first
 	}
 	failures := append([]regions.Failure{regions.FailureNone}, regions.Failures()...)
@@ -78,7 +76,7 @@ func refuseUnspread(pic *picture, d *draft) {
 		return
 	}
 	for _, p := range pic.pools() {
-		if why := unspread(pic, p); why != "" {
+		if why := pic.singleClusterManifestProblem(p); why != "" {
 			d.refuse(Refusal{
 				Code: "not-spread", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s %s", p.site.name, p.name, why),
 				Hint: "run `quorate adopt --into` to generate a kustomize component that changes the container command. List that " +
@@ -89,7 +87,7 @@ func refuseUnspread(pic *picture, d *draft) {
 	}
 }
 
-func unspread(pic *picture, p *pool) string {
+func (pic *picture) singleClusterManifestProblem(p *pool) string {
 	set, c := p.site.desiredSet(p.name), p.site.cluster
 	pods, err := startup.Of(podTemplate(set), textAt(set, "spec.serviceName"), c.Namespace, c.DNSDomain())
 	if set == nil || err != nil {
@@ -115,14 +113,14 @@ func proveNames(pic *picture, d *draft) { reach(pic, d, "reach") }
 
 // proveNamesEarly has those that serve do so before a repair gives another one its new name. Without a quorum they could not answer.
 func proveNamesEarly(pic *picture, d *draft) {
-	if regions.Spreads(pic.Topology) && outdatedReplicas(pic).updatedByRepair() > 0 && d.serves() {
+	if regions.Spreads(pic.Topology) && pic.outdatedReplicas().updatedByRepair() > 0 && d.serves() {
 		reach(pic, d, "before/reach")
 	}
 }
 
 // reach adds that step for the replicas that serve at this point of the plan.
 func reach(pic *picture, d *draft, id string) {
-	if len(toRename(pic)) == 0 || pic.Profile.Hooks.Who == nil {
+	if len(pic.replicasWithLocalHostnames()) == 0 || pic.Profile.Hooks.Who == nil {
 		return
 	}
 	var running []regions.ReplicaID
@@ -147,14 +145,15 @@ func reach(pic *picture, d *draft, id string) {
 // noteTheWay says what it costs, and what stays as it is.
 func noteTheWay(pic *picture, d *draft) {
 	p := d.plan.Promise
-	if !pic.spreading || len(toRename(pic)) == 0 && p.AtRest.Survives[p.Failure] { // later on it only grows, as any other does
+	// later on it only grows, as any other does
+	if !pic.spreading || len(pic.replicasWithLocalHostnames()) == 0 && p.AtRest.Survives[p.Failure] {
 		return
 	}
-	if costs := costsOf(pic, d.plan); len(costs) > 0 {
+	if costs := pic.describeExpansionCosts(d.plan); len(costs) > 0 {
 		d.note("cost of the multi-region expansion: " + strings.Join(costs, "; "))
 	}
 	switch {
-	case len(toRename(pic)) == 0 || pic.Topology.Secure():
+	case len(pic.replicasWithLocalHostnames()) == 0 || pic.Topology.Secure():
 	case pic.Profile.Certificates.Optional:
 		d.note("TLS is disabled, so traffic between regions is unencrypted; you can enable TLS in separate runs after the multi-region " +
 			"expansion")
@@ -164,7 +163,7 @@ func noteTheWay(pic *picture, d *draft) {
 	}
 }
 
-func costsOf(pic *picture, p *Plan) []string {
+func (pic *picture) describeExpansionCosts(p *Plan) []string {
 	var out []string
 	restarts, added, disks, bytes := 0, 0, 0, int64(0)
 	for _, s := range p.Steps {
@@ -182,7 +181,7 @@ func costsOf(pic *picture, p *Plan) []string {
 		out = append(out, count(restarts, "restart")+", one at a time")
 	}
 	if added > 0 {
-		out = append(out, copiesText(pic, added))
+		out = append(out, pic.describeDataTransfer(added))
 	}
 	if disks > 0 {
 		out = append(out, fmt.Sprintf("%s, %s in total", count(disks, "new volume"), regions.SizeText(bytes)))
@@ -193,8 +192,7 @@ func costsOf(pic *picture, p *Plan) []string {
 	return out
 }
 
-// copiesText says how much data goes to the new replicas, which is between regions.
-func copiesText(pic *picture, added int) string {
+func (pic *picture) describeDataTransfer(added int) string {
 	text := fmt.Sprintf("each new replica (%d in total) receives a full copy of the data across regions", added)
 	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
 		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())

@@ -78,9 +78,9 @@ func refuseTooEarly(pic *picture, d *draft, p *pool) {
 		return
 	}
 	why := "this run also adds replicas"
-	if old := toRename(pic); len(old) > 0 {
+	if old := pic.replicasWithLocalHostnames(); len(old) > 0 {
 		why = "this run also changes the hostnames of " + replicaCount(len(old))
-	} else if !grows(pic) && !slices.ContainsFunc(regions.Moving(pic.answers...), func(m regions.Move) bool {
+	} else if !pic.addsReplicas() && !slices.ContainsFunc(regions.Moving(pic.answers...), func(m regions.Move) bool {
 		return m.Kind == regions.MoveJoins
 	}) {
 		return

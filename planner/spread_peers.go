@@ -115,8 +115,7 @@ func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
 		strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "), r.start.Known.Running.TLS.Callers.AnyAddress[0])
 }
 
-// rulesIn returns those of a cluster's overlay.
-func rulesIn(pic *picture, s *site) (memberRules, bool) {
+func (pic *picture) peerRulesOfCluster(s *site) (memberRules, bool) {
 	if len(s.pools) == 0 {
 		return memberRules{}, false
 	}
@@ -128,7 +127,7 @@ func rulesIn(pic *picture, s *site) (memberRules, bool) {
 func refuseMemberCertificates(pic *picture, d *draft) {
 	asked := CertificatesAsks(pic.Input)
 	for _, s := range pic.sites {
-		rules, found := rulesIn(pic, s)
+		rules, found := pic.peerRulesOfCluster(s)
 		if !found {
 			continue
 		}

@@ -45,7 +45,7 @@ func CertificatesAsks(in Input) []regions.ReplicaID {
 		return nil
 	}
 	pic := newPicture(in)
-	return slices.DeleteFunc(toRename(pic), func(id regions.ReplicaID) bool {
+	return slices.DeleteFunc(pic.replicasWithLocalHostnames(), func(id regions.ReplicaID) bool {
 		pod := FindPod(in.seen(id.Cluster).State, id)
 		return pod == nil || !pod.Running()
 	})
@@ -136,17 +136,17 @@ func refuseMissingSecrets(pic *picture, d *draft) {
 				Message: fmt.Sprintf("%s: namespace %s has no Secret %s, which the pods need to start", s.name, s.cluster.Namespace,
 					strings.Join(missing, ", ")),
 				Hint: "create the Secret in that cluster (create the namespace first if it is missing). quorate does not copy Secrets " +
-					"between clusters" + newCertificatesText(pic, s),
+					"between clusters" + pic.newCertificatesHint(s),
 			})
 		}
 	}
 }
 
-func newCertificatesText(pic *picture, s *site) string {
+func (pic *picture) newCertificatesHint(s *site) string {
 	if !pic.Topology.Secure() {
 		return ""
 	}
-	if rules, found := rulesIn(pic, s); found {
+	if rules, found := pic.peerRulesOfCluster(s); found {
 		return ". Issue the certificates from the same CAs: " + rules.needs(s.name, nil)
 	}
 	return ". The certificate for these replicas must be issued by the same CA as the other replicas' certificates. It must also be " +
@@ -163,8 +163,8 @@ func wildcards(t *regions.Topology, clusters ...string) []string {
 	return out
 }
 
-// dialledAs returns the names under which a replica is reached on the way. Any seed may lead to it once others come and go.
-func dialledAs(pic *picture, id regions.ReplicaID) []string {
+// hostnamesDuringExpansion includes all seed DNS names, because any of them may point to the replica as members change.
+func (pic *picture) hostnamesDuringExpansion(id regions.ReplicaID) []string {
 	t := pic.Topology
 	out := slices.Compact([]string{HostNow(t, pic.seen(id.Cluster).State, id), Host(t, id)})
 	for slot := 0; slot < len(pic.slots) && !t.ListsMembers(); slot++ {
@@ -193,15 +193,15 @@ func namesIn(leaf *x509.Certificate) []string {
 	return out
 }
 
-// unfitOwn says why the certificate that a replica will have next is of no use; empty: it will do. That is the one in its file, which
-// also has to keep the names of the one that it shows, since clients use them.
-func unfitOwn(pic *picture, id regions.ReplicaID, own OwnCertificate) string {
+// userCertificateProblem explains why a replica's next certificate is unusable, or returns "". That is the mounted certificate, which
+// must also keep the names of the served one, because clients use them.
+func (pic *picture) userCertificateProblem(id regions.ReplicaID, own OwnCertificate) string {
 	shown, next := leafOf(own.Shown), leafOf(own.File)
 	if next == nil {
 		next = shown
 	}
 	var lacks []string
-	for _, name := range slices.Concat(dialledAs(pic, id), namesIn(shown)) {
+	for _, name := range slices.Concat(pic.hostnamesDuringExpansion(id), namesIn(shown)) {
 		if next.VerifyHostname(name) != nil && !slices.Contains(next.DNSNames, name) && !slices.Contains(lacks, regions.InLine(name)) {
 			lacks = append(lacks, regions.InLine(name))
 		}
@@ -232,10 +232,10 @@ func refuseOwnCertificates(pic *picture, d *draft) {
 		own := pic.OwnSecrets.Certificates[id]
 		if leafOf(own.Shown) == nil && leafOf(own.File) == nil {
 			unseen = append(unseen, id)
-		} else if why := unfitOwn(pic, id, own); why != "" {
+		} else if why := pic.userCertificateProblem(id, own); why != "" {
 			d.refuse(Refusal{
 				Code: "certificate-names", Cluster: id.Cluster, Message: "the certificate of " + id.String() + " " + why,
-				Hint: renewOwnHint(pic, own),
+				Hint: pic.reissueUserCertificateHint(own),
 			})
 		}
 	}
@@ -245,8 +245,8 @@ func refuseOwnCertificates(pic *picture, d *draft) {
 	}
 }
 
-// renewOwnHint lists the names of one certificate that does for the replicas of all clusters.
-func renewOwnHint(pic *picture, own OwnCertificate) string {
+// reissueUserCertificateHint lists the names for a single certificate that covers the replicas in all clusters.
+func (pic *picture) reissueUserCertificateHint(own OwnCertificate) string {
 	has := namesIn(leafOf(own.Shown))
 	if has == nil {
 		has = namesIn(leafOf(own.File))

@@ -23,7 +23,7 @@ func restart(pic *picture, d *draft) int {
 	before, together := d.before(), []string{}
 	for _, p := range pools {
 		started += p.members - p.replicas()
-		step := startTogether(p, p.replicas(), p.members, "the database has no quorum, so starting the replicas together is safe")
+		step := p.parallelStartStep(p.replicas(), p.members, "the database has no quorum, so starting the replicas together is safe")
 		step.Payload.Missing = true
 		if doubt == "" {
 			together = append(together, d.add(step, before...))
@@ -75,8 +75,8 @@ func HasQuorum(members regions.Membership) bool {
 	return members.Exposure().Available()
 }
 
-// startTogether starts the replicas of a pool from one count up to another, without waiting for any other replica.
-func startTogether(p *pool, from, to int, why string) Step {
+// parallelStartStep scales a pool from one count to another without waiting for any other replica.
+func (p *pool) parallelStartStep(from, to int, why string) Step {
 	var targets []regions.ReplicaID
 	for ordinal := from; ordinal < to; ordinal++ {
 		targets = append(targets, p.id(ordinal))

@@ -33,13 +33,13 @@ func summarise(pic *picture, d *draft) {
 	}
 	sum.Removed = len(pic.departing())
 	if len(d.plan.Steps) > 0 {
-		d.plan.Preamble = preamble(pic)
+		d.plan.Preamble = pic.describeLockAcquisition()
 	}
 	d.plan.Digest = digest(pic.Input, d.plan)
 }
 
-// preamble lists what a run does before its first step.
-func preamble(pic *picture) []string {
+// describeLockAcquisition returns the plan's preamble: what a run does before its first step.
+func (pic *picture) describeLockAcquisition() []string {
 	clusters := map[string][]string{} // namespace → clusters
 	for _, s := range pic.sites {
 		if s.away() {

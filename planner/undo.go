@@ -44,8 +44,7 @@ func undoings() []string {
 	return []string{undoRestore, undoEvacuate, undoUpdate, undoRelease, undoHold, undoTakeOver, undoDestroy, undoChange}
 }
 
-// undo returns how to take back a plan.
-func undo(pic *picture, p *Plan) Undo {
+func (pic *picture) undoInstructions(p *Plan) Undo {
 	final := p.Final()
 	if pic.Rotation == RotateFinish {
 		final = append(final, "once the CA rotation is finished, client certificates from the old CA are rejected")
@@ -124,7 +123,7 @@ func (pic *picture) undoBy(p *Plan, command string) Undo {
 	if pic.GoesBack {
 		return Undo{Command: "quorate apply --reapply"}
 	}
-	if why := oneWay(pic); why != "" {
+	if why := pic.irreversibleUpgradeReason(); why != "" {
 		return Undo{Final: []string{why}}
 	}
 	votes := regions.VotesOf(pic.Topology, pic.away())
@@ -138,13 +137,13 @@ func (pic *picture) undoBy(p *Plan, command string) Undo {
 	return out
 }
 
-// oneWay says why an update cannot be taken back once it is complete: the profile warns of a higher minor version, and the
-// database has no finalization that could be delayed. It is empty for all other updates.
-func oneWay(pic *picture) string {
+// irreversibleUpgradeReason explains why a completed update cannot be rolled back: the profile warns about minor upgrades, and the
+// database has no finalization to delay. It is empty for all other updates.
+func (pic *picture) irreversibleUpgradeReason() string {
 	if rules := pic.Profile.Upgrade; rules.Minor == "" || rules.Finalization != nil {
 		return ""
 	}
-	for _, u := range upgrades(pic) {
+	for _, u := range pic.imageChanges() {
 		before, after := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
 		if before != "" && semver.Compare(before, after) < 0 {
 			return pic.Profile.Name + " cannot be downgraded to " + before + " once all replicas run " + after

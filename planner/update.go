@@ -9,7 +9,7 @@ import (
 // update brings the replicas to the desired template, one at a time over all clusters: the canary first, with a check of the
 // database's own health and a soak after each.
 func update(pic *picture, d *draft) {
-	due := outdatedReplicas(pic)
+	due := pic.outdatedReplicas()
 	position := due.updatedByRepair() // a replica whose update is put off is no canary
 	for i, r := range due.update {
 		step := updateStep(r, updateReason(r))
@@ -23,7 +23,7 @@ func update(pic *picture, d *draft) {
 			continue
 		}
 		checkHealth(pic, d, step.ID)
-		soak(d, step.ID, soakTime(pic, position))
+		soak(d, step.ID, pic.soakDuration(position))
 		position++
 		if !slices.ContainsFunc(due.update[i+1:], func(o replica) bool { return o.pool == r.pool }) {
 			holdPool(pic, d, r.pool) // at once: the other clusters may take hours

@@ -20,7 +20,7 @@ type upgrade struct{ from, to string }
 func checkUpgrade(pic *picture, d *draft) {
 	rules, told := pic.Profile.Upgrade, false
 	title := cmp.Or(pic.Profile.Running.Title, pic.Profile.Name)
-	for _, u := range upgrades(pic) {
+	for _, u := range pic.imageChanges() {
 		from, to := kustomize.VersionOf(u.from), kustomize.VersionOf(u.to)
 		switch v := judgeUpdate(rules.Path, from, to); {
 		case v.first != "":
@@ -50,9 +50,9 @@ func releaseOf(stop string) string {
 	return "the latest " + stop + " release"
 }
 
-// upgrades returns the changes of the database's image that the plan brings, each once. They are computed from what each
-// replica runs, not from the StatefulSet: after an update that stopped halfway, the replicas that are behind count.
-func upgrades(pic *picture) []upgrade {
+// imageChanges returns the plan's distinct image changes. They are based on what each replica runs, not on the StatefulSet, so the
+// replicas that an interrupted update left behind count.
+func (pic *picture) imageChanges() []upgrade {
 	var out []upgrade
 	for _, p := range pic.pools() {
 		to := DatabaseImage(p.template, pic.Topology, pic.Profile)

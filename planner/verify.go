@@ -11,7 +11,7 @@ func checkHealth(pic *picture, d *draft, after string) {
 	if after != "" {
 		id = after + "/gate"
 	}
-	interval := gateInterval(pic)
+	interval := pic.healthCheckInterval()
 	d.link(Step{
 		ID: id, Kind: KindProbe, Summary: "Check database health in all clusters",
 		Why: "must pass twice, " + interval + " apart", Exposure: d.exposureBetween(),
@@ -19,15 +19,14 @@ func checkHealth(pic *picture, d *draft, after string) {
 	})
 }
 
-func gateInterval(pic *picture) string {
+func (pic *picture) healthCheckInterval() string {
 	if own := pic.Topology.Spec.Rollout.GateInterval; own != "" {
 		return own
 	}
 	return pic.Profile.Hooks.Gate.Interval
 }
 
-// canCheck reports whether more than the readiness of the replicas can be checked: the database's own health, or a soak.
-func canCheck(pic *picture) bool {
+func (pic *picture) hasHealthCheckOrSoak() bool {
 	return pic.Profile.Hooks.Gate != nil || pic.Topology.Spec.Rollout.SoakDuration() > 0
 }
 
@@ -42,8 +41,8 @@ func soak(d *draft, after string, duration time.Duration) {
 	})
 }
 
-// soakTime returns the longer time for the canary, which is the first replicas to run the new template. Positions count from 0.
-func soakTime(pic *picture, position int) time.Duration {
+// soakDuration returns the canary's soak period for the first replicas of an update, and otherwise the normal one. Positions start at 0.
+func (pic *picture) soakDuration(position int) time.Duration {
 	rollout := pic.Topology.Spec.Rollout
 	if position >= 0 && position < rollout.Canary.Replicas {
 		return rollout.Canary.SoakDuration()

@@ -118,7 +118,7 @@ func noteVolumes(pic *picture, d *draft) {
 	for _, size := range slices.Sorted(maps.Keys(larger)) {
 		d.note(fmt.Sprintf("existing volumes in %s are larger (up to %s) than the topology specifies, so new volumes would be smaller. "+
 			"To keep the current size, %s. To migrate to smaller volumes: quorate replace --all", strings.Join(larger[size], ", "),
-			size, sizeLine(pic, size, larger[size])))
+			size, pic.setVolumeSizeHint(size, larger[size])))
 	}
 }
 
@@ -128,7 +128,7 @@ func noteMisfits(pic *picture, d *draft, s *site) {
 		d.note(fmt.Sprintf("%s: %s not in StorageClass %s yet; to migrate: quorate replace --all", s.name, claimsAre(class),
 			class[0].Want.Class))
 	}
-	for _, r := range growthRefusals(pic, s) {
+	for _, r := range pic.expansionRefusals(s) {
 		d.note(r.Message + "; " + strings.Replace(r.Hint, newDisksWay, "migrate to new volumes: quorate replace --all", 1))
 	}
 	noteDenied(pic, d, s)
@@ -150,7 +150,7 @@ func noteKeptVolumes(pic *picture, d *draft) {
 	clusters := map[string][]string{} // by what stays in them
 	var others []string
 	for _, s := range pic.sites {
-		if large := expandedSince(pic, s); len(large) > 0 {
+		if large := pic.volumesLargerThanRollbackTarget(s); len(large) > 0 {
 			sizes := fmt.Sprintf("%s (the earlier topology specifies %s)", largest(large), large[0].Want.Size)
 			clusters[sizes] = append(clusters[sizes], s.name)
 		} else if s.keepsVolumes {
@@ -167,8 +167,7 @@ func noteKeptVolumes(pic *picture, d *draft) {
 	}
 }
 
-// expandedSince returns the volumes of a cluster that are larger than in the topology that a rollback restores.
-func expandedSince(pic *picture, s *site) []regions.Volume {
+func (pic *picture) volumesLargerThanRollbackTarget(s *site) []regions.Volume {
 	earlier := site{desired: pic.Desired[s.name]} // keepVolumes has changed the site's own
 	var out []regions.Volume
 	for _, p := range s.pools {
@@ -177,8 +176,7 @@ func expandedSince(pic *picture, s *site) []regions.Volume {
 	return slices.DeleteFunc(out, func(v regions.Volume) bool { return v.Fit() != regions.TooLarge })
 }
 
-// sizeLine says what to write so that the topology has a size in these clusters.
-func sizeLine(pic *picture, size string, clusters []string) string {
+func (pic *picture) setVolumeSizeHint(size string, clusters []string) string {
 	shared := len(clusters) == len(pic.sites) && !slices.ContainsFunc(pic.sites, func(s *site) bool { return s.cluster.Storage.Size != "" })
 	switch {
 	case pic.Topology.Spec.Base != "":

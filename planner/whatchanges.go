@@ -16,7 +16,7 @@ func WhatChanges(in Input, p *Plan) []regions.Change {
 	}
 	pic := newPicture(in)
 	if adds := p.Has(func(t Traits) bool { return t.Replicas == Adds }); adds && !p.Promise.InForce {
-		return []regions.Change{{Kind: regions.ChangeInstalled, To: imageTag(plannedImage(pic))}}
+		return []regions.Change{{Kind: regions.ChangeInstalled, To: imageTag(pic.plannedImage())}}
 	}
 	c := changed{picture: pic, plan: p}
 	c.byTemplate()
@@ -36,7 +36,7 @@ func WhatChanges(in Input, p *Plan) []regions.Change {
 }
 
 // plannedImage is the image of the database that the topology asks for.
-func plannedImage(pic *picture) string {
+func (pic *picture) plannedImage() string {
 	for _, s := range pic.sites {
 		for _, object := range s.desired {
 			if image := DatabaseImage(podTemplate(object), pic.Topology, pic.Profile); image != "" && kindOf(object) == "StatefulSet" {
@@ -63,10 +63,10 @@ func (c *changed) add(change regions.Change) {
 // byTemplate says what is new in the replicas, also if none restarts for it yet: too few may be up, or a rollback may come before any
 // has restarted.
 func (c *changed) byTemplate() {
-	for _, u := range upgrades(c.picture) {
+	for _, u := range c.picture.imageChanges() {
 		c.add(regions.VersionChange(u.from, u.to))
 	}
-	for _, q := range quotaChanges(c.picture) {
+	for _, q := range c.picture.quotaChanges() {
 		c.add(regions.Change{Kind: regions.ChangeQuota, From: regions.SizeText(q.from), To: regions.SizeText(q.to)})
 	}
 	for _, o := range c.plan.Objects {
@@ -106,10 +106,10 @@ func (c *changed) byVolumes() {
 
 func (c *changed) byField(f FieldChange) {
 	switch path := f.Path; {
-	case !strings.HasPrefix(path, "spec.template"), strings.Contains(path, "['quorate.dev/"), onlyQuota(c.picture, f):
+	case !strings.HasPrefix(path, "spec.template"), strings.Contains(path, "['quorate.dev/"), c.picture.changesOnlyQuota(f):
 	case strings.HasSuffix(path, ".image"):
 		from, _ := f.Before.(string)
-		if to, _ := f.After.(string); from != "" && to == plannedImage(c.picture) && len(upgrades(c.picture)) == 0 {
+		if to, _ := f.After.(string); from != "" && to == c.picture.plannedImage() && len(c.picture.imageChanges()) == 0 {
 			c.add(regions.VersionChange(from, to))
 		}
 	case strings.Contains(path, ".resources"):
@@ -129,8 +129,8 @@ func (c *changed) byStep(s Step) {
 		kind = regions.ChangeHeld
 	case kind == regions.ChangeCertificates && (s.Payload.Trust || certificates.Move(s.Payload.Generation) != 0):
 		kind = regions.ChangeAuthority
-	case kind == regions.ChangeRepaired && len(upgrades(c.picture)) > 0, kind == regions.ChangeFinalized && len(c.out) > 0,
-		kind == regions.ChangeDisarmed && len(quotaChanges(c.picture)) > 0:
+	case kind == regions.ChangeRepaired && len(c.picture.imageChanges()) > 0, kind == regions.ChangeFinalized && len(c.out) > 0,
+		kind == regions.ChangeDisarmed && len(c.picture.quotaChanges()) > 0:
 		return // they belong to an update, which is the news
 	}
 	switch kind {
@@ -168,7 +168,7 @@ func (c *changed) byReplicas() {
 		})
 		had, more := 0, 0
 		for _, p := range s.pools {
-			had += replicasBefore(p, steps)
+			had += p.replicaCountBefore(steps)
 		}
 		for _, step := range steps {
 			more += step.resizes()
@@ -208,8 +208,8 @@ func (s Step) resizes() int {
 	return 0
 }
 
-// replicasBefore returns how many replicas a pool has before these steps. An earlier run may have done half of the first one.
-func replicasBefore(p *pool, steps []Step) int {
+// replicaCountBefore returns a pool's replica count before these steps, the first of which an earlier run may have partly done.
+func (p *pool) replicaCountBefore(steps []Step) int {
 	at := slices.IndexFunc(steps, func(s Step) bool { return s.Payload.Pool == p.name })
 	if at < 0 || !steps[at].Traits().Counts && !steps[at].Traits().Removes {
 		return p.replicas()
@@ -219,7 +219,7 @@ func replicasBefore(p *pool, steps []Step) int {
 
 // byProtection reports a run that enables or disables scale-in protection.
 func (c *changed) byProtection() {
-	protected, total := countScaleInRecords(c.picture, isProtected)
+	protected, total := c.picture.countScaleInRecords(isProtected)
 	for _, s := range c.plan.Steps {
 		u := s.Payload.ScaleIn
 		if u != nil && u.Protection != "" && (u.Protection == regions.ScaleInProtectionEnabled) != (2*protected > total) {

@@ -22,11 +22,11 @@ func takeOutLeavers(pic *picture, d *draft) {
 			"`survive.failure: region`")
 	}
 	expel(pic, d)
-	if leaversDepart(pic) {
+	if pic.removedClustersHaveReplicas() {
 		leaveAt(leaveFirst)(pic, d)
 	}
 	for _, l := range pic.leavers {
-		if s := siteOf(pic, l.Name); s != nil {
+		if s := pic.findCluster(l.Name); s != nil {
 			withdraw(pic, d, s)
 		}
 		forget(pic, d, l)
@@ -47,7 +47,8 @@ func mayTakeOut(pic *picture, d *draft) bool {
 			})
 		}
 	}
-	if len(d.plan.Refusals) == before && (leaversDepart(pic) && pic.lacksReplicas() || len(expelled(pic)) > 0 && !stayersServe(pic)) {
+	if len(d.plan.Refusals) == before && (pic.removedClustersHaveReplicas() && pic.lacksReplicas() ||
+		len(pic.clustersToForceRemove()) > 0 && !pic.remainingClustersReady()) {
 		d.refuse(Refusal{
 			Code: "replicas-down", Message: "cannot remove a cluster while replicas in the remaining clusters are down or missing",
 			Hint: putBack(namesOf(pic.leavers)...) + " and run `quorate apply` to recover the replicas; then retry the removal",
@@ -90,8 +91,8 @@ func refuseLastVotes(pic *picture, d *draft, lost leaver) {
 	}
 }
 
-func stayersServe(pic *picture) bool {
-	return !slices.ContainsFunc(staying(pic).pools(), func(p *pool) bool {
+func (pic *picture) remainingClustersReady() bool {
+	return !slices.ContainsFunc(pic.stateAfterClusterRemoval().pools(), func(p *pool) bool {
 		return slices.ContainsFunc(p.firstReplicas(p.members), func(id regions.ReplicaID) bool { return !p.serves(id.Ordinal) })
 	})
 }
@@ -104,13 +105,13 @@ func namesOf(leavers []leaver) []string {
 	return out
 }
 
-// expelled returns the leaving clusters in which the database may have members that nothing will start again.
-func expelled(pic *picture) []string {
+// clustersToForceRemove returns the removed clusters that may have members that will never run again.
+func (pic *picture) clustersToForceRemove() []string {
 	if !pic.initialised || !pic.canMove() {
 		return nil
 	}
 	return namesOf(slices.DeleteFunc(slices.Clone(pic.leavers), func(l leaver) bool {
-		if s := siteOf(pic, l.Name); s != nil { // its members leave like any others, as long as the database can name them
+		if s := pic.findCluster(l.Name); s != nil { // its members leave like any others, as long as the database can name them
 			return !l.evacuated || len(s.state.Pods)+len(Expected(s.state)) > 0 || len(Expelled(pic.members(), nil)) == 0
 		}
 		return pic.members() != nil && len(Expelled(pic.members(), []string{l.Name})) == 0
@@ -127,7 +128,7 @@ func Expelled(members regions.DatabaseMembers, clusters []string) regions.Databa
 
 // expel takes the members out of the database that are down for good. That takes no vote from anybody, so it comes first.
 func expel(pic *picture, d *draft) {
-	clusters := expelled(pic)
+	clusters := pic.clustersToForceRemove()
 	if len(clusters) == 0 {
 		return
 	}
@@ -149,7 +150,7 @@ func expel(pic *picture, d *draft) {
 // withdraw deletes what quorate made in a cluster that has no replica any more. Namespaces and disks stay.
 func withdraw(pic *picture, d *draft, s *site) {
 	noteStrange(d, s, s.state.Record.Inventory)
-	refs := slices.Concat(leftBehind(pic, s), []regions.ObjectRef{
+	refs := slices.Concat(pic.objectsToUninstall(s), []regions.ObjectRef{
 		{APIVersion: "v1", Kind: "ConfigMap", Namespace: s.cluster.Namespace, Name: regions.RecordName(d.plan.Deployment)},
 	})
 	d.goes(s, refs)
@@ -166,9 +167,9 @@ func withdraw(pic *picture, d *draft, s *site) {
 	}
 }
 
-// leftBehind returns the objects of a leaving cluster, without its record. Secrets and ConfigMaps come last: until the others are gone,
-// a name server or cert-manager would write them again.
-func leftBehind(pic *picture, s *site) []regions.ObjectRef {
+// objectsToUninstall excludes the state ConfigMap. Secrets and ConfigMaps come last, because a running DNS server or cert-manager would
+// recreate them.
+func (pic *picture) objectsToUninstall(s *site) []regions.ObjectRef {
 	deployment := pic.Topology.Metadata.Name
 	refs := slices.DeleteFunc(slices.Concat(s.owned(s.state.Record.Inventory), nameServerLeftovers(deployment, s)), hasData)
 	add := func(version, kind string, names ...string) {
@@ -211,14 +212,14 @@ func forget(pic *picture, d *draft, l leaver) {
 	d.link(step)
 	switch {
 	case l.lost:
-		d.note(lostText(pic, l))
+		d.note(pic.describeLostCluster(l))
 	case l.Untouched != "" && pic.initialised && !pic.canMove():
 		d.note(l.Name + ": " + l.Untouched + ". If the database still has members in that cluster, remove them with the database's own " +
 			"tools")
 	}
 }
 
-func lostText(pic *picture, l leaver) string {
+func (pic *picture) describeLostCluster(l leaver) string {
 	text := []string{fmt.Sprintf("nothing is deleted in cluster %s, because it is unreachable (%s). If it recovers, delete namespace %s "+
 		"there", l.Name, regions.OneLine(l.Untouched), l.Namespace)}
 	if pic.Topology.IssuesCertificates() {

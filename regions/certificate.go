@@ -83,15 +83,15 @@ func (t *Topology) canIssueCertificates() bool {
 	return len(t.database().Certificates.Issued) > 0 && t.Spec.Base == ""
 }
 
-// canAddCertificates reports whether the overlay could give certificates to the replicas of the user's own manifests.
-func canAddCertificates(t *Topology) bool {
+// canAddCertificatesToBase reports whether the overlay can add certificates to the user's own manifests.
+func (t *Topology) canAddCertificatesToBase() bool {
 	return t.Spec.Base != "" && Spreads(t) && t.database().Certificates.Optional
 }
 
 // securityBuilt returns the values that spec.tls.mode may have in this topology.
 func (t *Topology) securityBuilt() []string {
 	switch {
-	case t.canIssueCertificates(), canAddCertificates(t):
+	case t.canIssueCertificates(), t.canAddCertificatesToBase():
 		return []string{TLSBuiltin, TLSCertManager, TLSSecret, tlsDisabled}
 	case t.Spec.Base != "" && t.database().Topology.OwnBase:
 		return []string{TLSSecret, tlsDisabled}

@@ -6,8 +6,8 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// dataQuotaOf returns spec.dataQuota, or the database's own default. It is empty if the database has no such limit.
-func dataQuotaOf(t *Topology) string {
+// effectiveDataQuota returns spec.dataQuota or the database's default, or "" if the database has no quota.
+func (t *Topology) effectiveDataQuota() string {
 	return cmp.Or(t.Spec.DataQuota, t.database().Topology.DataQuota.Default)
 }
 

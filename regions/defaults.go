@@ -13,7 +13,7 @@ const (
 
 // applyDefaults fills in what the file leaves out. written distinguishes a number that is missing from one that is written as
 // zero, which validation has to judge.
-func applyDefaults(t *Topology, written func(path string) bool) {
+func (t *Topology) applyDefaults(written func(path string) bool) {
 	s := &t.Spec
 	setDefault(&s.Namespace, t.Metadata.Name)
 	setDefault(&s.Network.Mode, defaultNetwork)
@@ -44,10 +44,10 @@ func applyDefaults(t *Topology, written func(path string) bool) {
 			setDefault(&c.Namespace, s.Namespace)
 		}
 	}
-	rolloutDefaults(t, written)
+	t.applyRolloutDefaults(written)
 }
 
-func rolloutDefaults(t *Topology, written func(path string) bool) {
+func (t *Topology) applyRolloutDefaults(written func(path string) bool) {
 	r := &t.Spec.Rollout
 	if !written("spec.rollout.order") {
 		for _, region := range t.Spec.Regions {

@@ -31,11 +31,11 @@ type Electorate struct {
 // Voters returns the clusters that should have a vote according to the topology, sorted: the first cluster of each region, so
 // that a lost region costs only one vote. A cluster that leaves has none.
 func Voters(t *Topology) []string {
-	return votersAmong(Staying(t), func(string) bool { return true })
+	return Staying(t).firstClusterPerRegion(func(string) bool { return true })
 }
 
-// votersAmong returns the first cluster of each region for which the function returns true.
-func votersAmong(t *Topology, counts func(cluster string) bool) []string {
+// firstClusterPerRegion returns the first matching cluster of each region, sorted.
+func (t *Topology) firstClusterPerRegion(counts func(cluster string) bool) []string {
 	var out []string
 	for _, region := range t.Spec.Regions {
 		if i := slices.IndexFunc(region.Clusters, func(c Cluster) bool { return counts(c.Name) }); i >= 0 {
@@ -81,7 +81,7 @@ func ElectorateNow(t *Topology, states []ClusterState) Electorate {
 			recorded[cluster] = true
 		}
 	}
-	return Electorate{Voters: votersAmong(t, func(cluster string) bool { return len(recorded) == 0 || recorded[cluster] })}
+	return Electorate{Voters: t.firstClusterPerRegion(func(cluster string) bool { return len(recorded) == 0 || recorded[cluster] })}
 }
 
 // Newest returns the one of two electorates that counts. Runs that died may have left several, each in a few clusters: then

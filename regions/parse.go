@@ -25,7 +25,7 @@ func decodeAndValidate(data []byte, file string) (*Topology, Problems) {
 	if d.refused || f.broken[""] {
 		return nil, f.sorted()
 	}
-	applyDefaults(t, f.written)
+	t.applyDefaults(f.written)
 	nameContainerInHints(f, t)
 	checker{findings: f, t: t}.all()
 	return t, f.sorted()

@@ -46,7 +46,7 @@ func between(before, after *Topology) []Change {
 	}
 	for _, c := range after.OrderedClusters() {
 		former, _ := before.ClusterByName(c.Name)
-		if a, b := replicasIn(before, former), replicasIn(after, c); a != b {
+		if a, b := before.clusterReplicaCount(former), after.clusterReplicaCount(c); a != b {
 			out = append(out, Change{Kind: ChangeReplicas, Where: c.Name, From: strconv.Itoa(a), To: strconv.Itoa(b)})
 		}
 	}
@@ -56,7 +56,7 @@ func between(before, after *Topology) []Change {
 	if a, b := before.Spec.Storage.Size, after.Spec.Storage.Size; Bytes(a) != Bytes(b) {
 		out = append(out, Change{Kind: ChangeStorage, From: a, To: b})
 	}
-	if a, b := dataQuotaOf(before), dataQuotaOf(after); Bytes(a) != Bytes(b) {
+	if a, b := before.effectiveDataQuota(), after.effectiveDataQuota(); Bytes(a) != Bytes(b) {
 		out = append(out, Change{Kind: ChangeQuota, From: a, To: b})
 	}
 	return out
@@ -66,7 +66,7 @@ func sameAmounts(a, b map[string]string) bool {
 	return maps.EqualFunc(a, b, func(x, y string) bool { return x == y || SameQuantity(x, y) })
 }
 
-func replicasIn(t *Topology, c Cluster) int {
+func (t *Topology) clusterReplicaCount(c Cluster) int {
 	n := 0
 	if c.Name != "" {
 		for _, p := range t.Pools(c) {

@@ -13,7 +13,7 @@ const seedSlots = 5
 //
 // The result is empty if the topology declares no replicas.
 func Slots(t *Topology, recorded []ReplicaID) []ReplicaID {
-	candidates := seedCandidates(t)
+	candidates := t.seedCandidates()
 	if len(candidates) == 0 {
 		return nil
 	}
@@ -50,7 +50,7 @@ func Slots(t *Topology, recorded []ReplicaID) []ReplicaID {
 }
 
 // seedCandidates returns all replicas in the order in which they become seeds.
-func seedCandidates(t *Topology) []ReplicaID {
+func (t *Topology) seedCandidates() []ReplicaID {
 	var byRegion [][]ReplicaID
 	for _, region := range t.Spec.Regions {
 		var byCluster [][]ReplicaID

@@ -9,19 +9,19 @@ import (
 // DeclaredLayout returns the layout as the topology declares it: each replica is on a node of its own, in its declared zone.
 // LiveLayout returns the real one.
 func DeclaredLayout(t *Topology) Layout {
-	l := emptyLayout(t)
+	l := t.emptyLayout()
 	for _, r := range t.Replicas() {
-		l.Members = append(l.Members, declaredMember(t, r))
+		l.Members = append(l.Members, t.declaredMember(r))
 	}
 	return l
 }
 
-func emptyLayout(t *Topology) Layout {
+func (t *Topology) emptyLayout() Layout {
 	s := t.Spec.Survive
 	return Layout{Model: s.Model, Voters: s.Voters, Promise: s.Failure}
 }
 
-func declaredMember(t *Topology, r Replica) Member {
+func (t *Topology) declaredMember(r Replica) Member {
 	return Member{ID: r.ID, Region: r.Region, Zone: t.visibleZone(r.Zone)}
 }
 
@@ -42,7 +42,7 @@ func (t *Topology) visibleZone(zone string) string {
 // A member whose pod is on a node has that node and the zone that was observed there; the zone is unknown if no label names it.
 // Every other member has a node of its own. Its zone is the declared one, or else the one where it will probably come back.
 func LiveLayout(t *Topology, states []ClusterState) Layout {
-	l, pools := emptyLayout(t), t.PoolNames()
+	l, pools := t.emptyLayout(), t.PoolNames()
 	seen := map[string]ClusterState{}
 	for _, s := range states {
 		seen[s.Cluster] = s
@@ -55,22 +55,22 @@ func LiveLayout(t *Topology, states []ClusterState) Layout {
 			} else {
 				members = append(t.replicasOf(region.Name, c), lingering(region.Name, c, states)...)
 			}
-			l.Members = append(l.Members, liveMembers(t, members, seen[c.Name])...)
+			l.Members = append(l.Members, t.locateMembers(members, seen[c.Name])...)
 			delete(seen, c.Name)
 		}
 	}
-	l.Members = append(l.Members, undeclared(t, states, seen, pools)...)
+	l.Members = append(l.Members, t.undeclaredClusterMembers(states, seen, pools)...)
 	return l
 }
 
-// undeclared returns the members of clusters that the topology no longer names: they vote until they are removed.
-func undeclared(t *Topology, states []ClusterState, left map[string]ClusterState, pools []string) []Member {
+// undeclaredClusterMembers returns the members in clusters that are no longer in the topology. They vote until they are removed.
+func (t *Topology) undeclaredClusterMembers(states []ClusterState, left map[string]ClusterState, pools []string) []Member {
 	var out []Member
 	for _, s := range states {
 		if _, ok := left[s.Cluster]; !ok {
 			continue
 		}
-		out = append(out, liveMembers(t, t.created(s.Region, Cluster{Name: s.Cluster}, s, pools), s)...)
+		out = append(out, t.locateMembers(t.created(s.Region, Cluster{Name: s.Cluster}, s, pools), s)...)
 	}
 	slices.SortFunc(out, func(a, b Member) int { return a.ID.Compare(b.ID) })
 	return out
@@ -119,10 +119,9 @@ func (t *Topology) created(region string, c Cluster, state ClusterState, pools [
 	return out
 }
 
-// liveMembers returns the members of one cluster. A member without a node is expected to come back in the zone with the fewest
-// members, since schedulers spread pods. If its zone counted as unknown, the whole region would count as one zone while a pod
-// restarts.
-func liveMembers(t *Topology, replicas []Replica, state ClusterState) []Member {
+// locateMembers assigns nodes and availability zones to one cluster's members. An unscheduled member is expected in the zone with the
+// fewest members, because the scheduler spreads pods. An unknown zone would make the whole region count as one zone during a pod restart.
+func (t *Topology) locateMembers(replicas []Replica, state ClusterState) []Member {
 	taken := map[string]int{}
 	for _, n := range state.Nodes {
 		if zone := t.visibleZone(n.Zone); zone != "" && n.TakesPods() {
@@ -131,7 +130,7 @@ func liveMembers(t *Topology, replicas []Replica, state ClusterState) []Member {
 	}
 	out := make([]Member, len(replicas))
 	for i, r := range replicas {
-		out[i] = liveMember(t, r, state)
+		out[i] = t.locateMember(r, state)
 	}
 	if c, _ := t.ClusterByName(state.Cluster); !t.SetPerZone() {
 		giveWay(out, slices.DeleteFunc(slices.Clone(c.Zones), func(zone string) bool {
@@ -174,8 +173,8 @@ func giveWay(members []Member, zones []string) {
 	}
 }
 
-func liveMember(t *Topology, r Replica, state ClusterState) Member {
-	m := declaredMember(t, r)
+func (t *Topology) locateMember(r Replica, state ClusterState) Member {
+	m := t.declaredMember(r)
 	if pod := FindPod(state, r.ID); pod != nil && pod.Node != "" {
 		m.Node, m.Zone = pod.Node, t.visibleZone(cmp.Or(pod.Zone, zoneOfNode(state, pod.Node)))
 	}
