@@ -74,7 +74,7 @@ func TestAdopt(t *testing.T) {
 	module := kubernetesModule(t)
 	h := sandbox(t, "gate-on")
 	for _, s := range strays {
-		if !variants.All && s.name != "certified" && s.name != "etcd" {
+		if !variants.All && s.name != "certified" { // containers.TestSpread adopts etcd
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build soak
+
 package e2e
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
-	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
 
 // apiFaults are what API servers, and the way to them, do to requests.
@@ -31,11 +32,7 @@ func apiFaults() map[string]apiFault {
 // same command ends the upgrade in the end, and never was more than one replica down.
 func TestFaultsOfAPIServers(t *testing.T) {
 	t.Parallel()
-	names := []string{"done-and-reset"} // what is done, and seems not to be
-	if variants.All {
-		names = slices.Sorted(maps.Keys(apiFaults()))
-	}
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(apiFaults())) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := newBank(t, sandbox(t, "gate-on"), "api-"+name)

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"strings"
 	"syscall"
 	"testing"
 
@@ -10,6 +11,33 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
+
+// A broken image stops the run after exactly one replica, and a good one recovers.
+func TestBrokenImage(t *testing.T) {
+	t.Parallel()
+	b := newBank(t, sandbox(t, "gate-on"), "broken")
+	b.apply()
+	before := len(b.journals())
+	recorded := podwatch.Record(t, b.sandbox.clients, "broken")
+	b.write(func(s *settings) { s.Image = "broken"; s.Timeout = "20s" })
+	r := b.expect(1, "apply", "--auto-approve")
+	for _, want := range []string{"usw1/broken-1", "ImagePull", "use1", "euw1"} {
+		if !strings.Contains(r.stderr, want) {
+			t.Errorf("the account does not say %q:\n%s", want, r.stderr)
+		}
+	}
+	if doc := b.status(0); ready(doc) != 5 || doc.Exposure.Slack != 1 {
+		t.Errorf("%d replicas are ready with slack %d, want 5 with slack 1", ready(doc), doc.Exposure.Slack)
+	} else if doc.WayOut == nil || !strings.Contains(r.stderr, "`quorate rollback`") {
+		t.Errorf("nobody names the way back, in the status %+v, or in\n%s", doc.WayOut, r.stderr)
+	}
+	b.write(func(s *settings) { s.Image = "v25.4.1"; s.Timeout = patient })
+	b.apply()
+	recorded.Close()
+	recorded.Judge(t, b.journals()[before:])
+	b.expectSettled()
+	b.expectEmpty()
+}
 
 // Going back to the former image instead restarts only the one replica that had left it.
 func TestBackToTheFormerImage(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
 
 // electionTimeout is the profile's (kustomize/profiles/etcd).
@@ -31,8 +32,10 @@ func TestStory(t *testing.T) {
 	c := d.getsCertificates()
 	d.takesWrites()
 	d.getsNewOnes()
-	d.losesItsLeader(c)
-	d.isCutOff(c)
+	if variants.All { // the upgrade already loses a region, and the drill partitions one
+		d.losesItsLeader(c)
+		d.isCutOff(c)
+	}
 	d.drills(c, "partition", "us-east", "--write")
 	d.changesItsMembers(c)
 	c.begins("after it")
