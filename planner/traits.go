@@ -108,9 +108,9 @@ func AllTraits() []Traits { return slices.Clone(kinds[:]) }
 
 // Traits returns the traits of the step's kind; for an unknown kind all are unset.
 func (s Step) Traits() Traits {
-	for _, t := range kinds {
-		if t.Kind == s.Kind && (t.Hook == "" || t.Hook == s.Payload.Hook) && (t.only == nil || t.only(s.Payload)) {
-			return t
+	for i := range kinds {
+		if t := &kinds[i]; t.Kind == s.Kind && (t.Hook == "" || t.Hook == s.Payload.Hook) && (t.only == nil || t.only(s.Payload)) {
+			return *t
 		}
 	}
 	return Traits{}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -165,8 +166,16 @@ func spelled(facts profiles.Facts, command Command) Command {
 	return out
 }
 
+// compiledPatterns caches the regular expressions of the built-in profiles, which are matched against every pod.
+var compiledPatterns sync.Map //nolint:gochecknoglobals // a cache of constants
+
 func matches(expression, line string) bool {
-	return expression != "" && regexp.MustCompile(expression).MatchString(line)
+	pattern, found := compiledPatterns.Load(expression)
+	if !found {
+		pattern = regexp.MustCompile(expression)
+		compiledPatterns.Store(expression, pattern)
+	}
+	return expression != "" && pattern.(*regexp.Regexp).MatchString(line)
 }
 
 // Expand replaces references to a container's variables as the kubelet does. A value that only a running pod knows becomes ${NAME}.
