@@ -165,8 +165,13 @@ test-unit:
 	$(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) unit/sandbox' -- -timeout 10m $$packages || status=1; \
 	exit $$status
 
+.PHONY: test-wide
+test-wide: ## rerun the tests that `make test` only samples, with more seeds, crash points and variants
+	@mkdir -p $(BIN); selection="$$(.ci/sampled)"; \
+	QUORATE_SAMPLE=wide $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) wide' -- -timeout 20m $$selection
+
 # What `make test` leaves out, cheapest first.
-MORE := test-lock test-bugs test-race test-integration test-names test-browser test-containers
+MORE := test-lock test-wide test-bugs test-race test-integration test-names test-browser test-containers
 
 .PHONY: test-all
 test-all: ## run all tests, including the race detector, real control planes, DNS servers and containers (needs cc; over 30 minutes on two cores once built)
@@ -183,7 +188,7 @@ BESIDE     := Lease|Renew|Watch|Evictions|Pause|Stop|Abort|Overtaken|Runner|Seco
 test-race: needs-cc ## run the unit tests of quorate's concurrent packages with the race detector (needs cc)
 	@mkdir -p $(BIN); packages="$$($(RACING) | grep -v '/planner/fleet$$')"; status=0; \
 	$(RACE) --hide-summary skipped --post-run-command '$(COUNT_AS) race' -- -race -timeout 15m $$packages || status=1; \
-	$(RACE) --post-run-command '$(COUNT_AS) race/fleet' -- -race -timeout 15m -run '$(BESIDE)' ./planner/fleet || status=1; \
+	QUORATE_SAMPLE=wide $(RACE) --post-run-command '$(COUNT_AS) race/fleet' -- -race -timeout 15m -run '$(BESIDE)' ./planner/fleet || status=1; \
 	exit $$status
 
 # Here nothing may be skipped: a skipped test means that it was not given what it needs.
@@ -255,7 +260,7 @@ soak: needs-cc soak-versions ## run soak-versions, then the randomised tests wit
 	$(MAKE) --no-print-directory dist-check
 	rm -f $(BIN)/figures.txt
 	QUORATE_FIGURES=$(BIN)/figures.txt QUORATE_SEEDS=$(SEEDS) RAPID_CHECKS=$(CHECKS) $(RACE) -- -race -count 1 -timeout 6h ./regions/... ./dns/... ./kustomize/... ./planner/...
-	$(RACE) -- -race -timeout 1h ./cmd/...
+	QUORATE_SAMPLE=wide $(RACE) -- -race -timeout 1h ./cmd/...
 	cd cmd/sandbox; $(RACE) -- -race -timeout 15m ./...
 	$(MAKE) --no-print-directory soak-stories soak-containers
 	$(MAKE) --no-print-directory test-bugs BUGS=1000

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -63,13 +64,20 @@ type pod struct {
 	born  int    // how many pods the replica had before
 }
 
+// profileCache maps names to profiles, which are slow to decode. Tests must not modify a profile's maps, slices or pointers.
+var profileCache sync.Map
+
 func newWorld(f fataler, t *regions.Topology, image string) *world {
 	f.Helper()
-	profile, err := kustomize.LoadProfile(t.Spec.Profile)
-	if err != nil {
-		f.Fatalf("load profile: %v", err)
+	profile, found := profileCache.Load(t.Spec.Profile)
+	if !found {
+		var err error
+		if profile, err = kustomize.LoadProfile(t.Spec.Profile); err != nil {
+			f.Fatalf("load profile: %v", err)
+		}
+		profileCache.Store(t.Spec.Profile, profile)
 	}
-	w := &world{fataler: f, topology: t, profile: profile, image: image, clusters: map[string]*cluster{}}
+	w := &world{fataler: f, topology: t, profile: profile.(kustomize.Profile), image: image, clusters: map[string]*cluster{}}
 	w.addClusters()
 	return w
 }

@@ -3,6 +3,8 @@ package fleet
 import (
 	"slices"
 	"testing"
+
+	"quorate.dev/quorate/internal/sampling"
 )
 
 // After a crash before or after any write of a run that changes disks, the same command leads to the same disks. Unless all are asked
@@ -20,8 +22,10 @@ func TestCrashWhileDisksChange(t *testing.T) {
 			var writes recorder
 			c := crash{kind: k, begin: begin, goOn: goOn}
 			c.run(t, 1, writes.fault)
-			for i, op := range []string{"grow", "orphan", "install", "delete-pod", "give-up"} {
-				if slices.Contains(writes, op) && !c.run(t, uint64(i+1), crashPoint{op, 1}.at(crashAfter)) {
+			all := []string{"grow", "orphan", "install", "delete-pod", "give-up"}
+			written := slices.DeleteFunc(slices.Clone(all), func(op string) bool { return !slices.Contains(writes, op) })
+			for _, op := range sampling.Subset(t, 1, written) {
+				if !c.run(t, uint64(slices.Index(all, op)+1), crashPoint{op, 1}.at(crashAfter)) {
 					t.Errorf("no run was killed at a write of kind %s", op)
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/regions"
 )
 
@@ -25,7 +26,7 @@ func TestCrashWhileMembersChange(t *testing.T) {
 			ops := slices.DeleteFunc([]string{"exec", "list", "give-up", "set-rollout", "point-volume", "record"}, func(op string) bool {
 				return !slices.Contains(writes, op)
 			})
-			for turn := i; turn < i+2; turn++ {
+			for turn := i; turn < i+sampling.Size(t, 1, 2); turn++ {
 				if op := ops[turn%len(ops)]; !c.run(t, uint64(turn+1), crashPoint{op, 1}.at(crashAfter)) {
 					t.Errorf("no run was killed at a write of kind %s", op)
 				}

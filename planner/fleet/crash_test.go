@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 )
 
@@ -49,6 +50,15 @@ func every(sampled int) int {
 		return 1
 	}
 	return sampled
+}
+
+// upTo returns 0, 1, …, n-1.
+func upTo(n int) []int {
+	numbers := make([]int, n)
+	for i := range numbers {
+		numbers[i] = i
+	}
+	return numbers
 }
 
 // crashPoint is the n-th write of a kind, from 1; without a kind, of any.
@@ -115,8 +125,12 @@ func TestCrashAtEveryWrite(t *testing.T) {
 
 // eachCrash kills a command of every kind at its crash points, goes on, and checks where that leads.
 func eachCrash(t *testing.T, kinds []kind, distance int, faults []fault, begin func(*fleet, kind) *command, goOn func(*fleet, kind)) {
-	for _, k := range kinds {
+	wide := sampling.Wide(t)
+	for n, k := range kinds {
 		for _, f := range faults {
+			if !wide && f != faults[n%len(faults)] {
+				continue
+			}
 			name := k.name + "/before"
 			if f == crashAfter {
 				name = k.name + "/after"
@@ -130,6 +144,7 @@ func eachCrash(t *testing.T, kinds []kind, distance int, faults []fault, begin f
 				if len(writes) < 20 || len(points) < 5 {
 					t.Errorf("only %d writes and %d crash points", len(writes), len(points))
 				}
+				points = sampling.Subset(t, 1, points)
 				reached := map[string]bool{}
 				for i, point := range points {
 					if c.run(t, uint64(i+1), point.at(f)) {
@@ -137,6 +152,9 @@ func eachCrash(t *testing.T, kinds []kind, distance int, faults []fault, begin f
 					}
 				}
 				for _, op := range writes {
+					if !wide && len(reached) > 0 {
+						break
+					}
 					if !reached[op] && !c.run(t, 1, crashPoint{op, 1}.at(f)) {
 						t.Errorf("no run was killed at a write of kind %s", op)
 					}

@@ -9,6 +9,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -71,8 +72,8 @@ func TestDrill(t *testing.T) {
 // Whenever quorate dies, the clusters mend by themselves what it broke.
 func TestFailuresEndWithoutQuorate(t *testing.T) {
 	t.Parallel()
-	struck := 0
-	for seed := range uint64(200) {
+	struck, runs := 0, sampling.Size(t, 16, 200)
+	for seed := range uint64(runs) {
 		f, in, plan := drilled(t, wantEtcd(etcdOne), planner.FaultStop, "r-east")
 		r := f.process(in, plan, "drill")
 		moment := time.Duration(rand.New(rand.NewPCG(seed, 19)).Int64N(int64(9 * time.Minute)))
@@ -84,7 +85,7 @@ func TestFailuresEndWithoutQuorate(t *testing.T) {
 		f.passes(t, time.Minute)
 		assert.Assert(t, !f.allUpSince.IsZero(), "quorate died after %s", moment)
 	}
-	assert.Assert(t, struck > 50, "only %d failures were left to the clusters", struck)
+	assert.Assert(t, struck > runs/4, "only %d failures were left to the clusters", struck)
 }
 
 // If something else goes down during a drill, what the drill broke is mended at once.

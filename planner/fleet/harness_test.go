@@ -84,7 +84,7 @@ func (f *fleet) prepare(w wanted, id string) *command {
 func (f *fleet) input(w wanted, id string) planner.Input {
 	f.t.Helper()
 	topology := w.topology(f.t)
-	in := planner.Input{Topology: topology, Profile: w.loadProfile(f.t), Desired: desired(topology, f.opts)}
+	in := planner.Input{Topology: topology, Profile: w.profileFor(topology), Desired: desired(topology, f.opts)}
 	in = f.Observe(in)
 	for until := in.Now.Add(planner.GoesWithin); len(planner.Fleeting(in)) > 0 && in.Now.Before(until); in = f.Observe(in) {
 		time.Sleep(time.Second)

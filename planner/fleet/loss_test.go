@@ -1,12 +1,15 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -150,11 +153,16 @@ func TestLossesEndAsThePlanSays(t *testing.T) {
 		f := New(w[0].topology(t), assumed)
 		course(t, f, w[0])
 		_, plan := inputOf(t, f, w[1])
+		losses, stride := Losses(w[1].topology(t)), sampling.Size(t, 18, 6)
+		if !sampling.Wide(t) { // one loss of each kind
+			slices.SortStableFunc(losses, func(a, b Loss) int { return cmp.Compare(a.Part, b.Part) })
+			losses = slices.CompactFunc(losses, func(a, b Loss) bool { return a.Part == b.Part })
+		}
 		for i, s := range plan.Steps {
-			if os.Getenv("QUORATE_SEEDS") == "" && i%6 != 4 { // in a soak, at every step
+			if os.Getenv("QUORATE_SEEDS") == "" && i%stride != 4 { // in a soak, at every step
 				continue
 			}
-			for _, loss := range Losses(w[1].topology(t)) {
+			for _, loss := range losses {
 				t.Run(fmt.Sprint(w[0].profileName(), " ", s.ID, " ", loss), func(t *testing.T) {
 					t.Parallel()
 					o := lost(t, w[0], w[1], func(other planner.Step) bool { return other.ID == s.ID }, loss.String())

@@ -181,7 +181,7 @@ func rendered(topology *regions.Topology, opts options) map[string][]map[string]
 		size = "1Gi"
 	}
 	policy := map[bool]string{true: "OrderedReady", false: "Parallel"}[opts.ordered]
-	r := certain(kustomize.Render(topology, certain(kustomize.ProfileOf(topology)), fstest.MapFS{
+	r := certain(kustomize.Render(topology, cachedProfile(topology), fstest.MapFS{
 		"kustomization.yaml": {Data: []byte("resources: [all.yaml]\n")},
 		"all.yaml":           {Data: fmt.Appendf(nil, ownManifests, policy, size, ownCommands[base])},
 	}))

@@ -13,7 +13,7 @@ import (
 // well. One seed alone is tried by its name, with QUORATE_SEEDS at least 15 times as large.
 func TestRandomMembers(t *testing.T) {
 	t.Parallel()
-	histories := (seeds(t) + 14) / 15
+	histories := max(2, (seeds(t)+14)/15)
 	t.Cleanup(func() { figure(t, "%s: %d histories", t.Name(), histories) })
 	for seed := range uint64(histories) {
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) { historyOfMembers(t, seed) })

@@ -20,7 +20,7 @@ import (
 // and following the printed advice always ends in a healthy deployment.
 func TestRandomRemovals(t *testing.T) {
 	t.Parallel()
-	histories := (seeds(t) + 9) / 10
+	histories := max(2, (seeds(t)+9)/10)
 	t.Cleanup(func() { figure(t, "%s: %d histories", t.Name(), histories) })
 	for seed := range uint64(histories) {
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -22,7 +23,7 @@ func seeds(t *testing.T) int {
 		return n
 	}
 	switch {
-	case testing.Short():
+	case !sampling.Wide(t), testing.Short():
 		return 10
 	case raceEnabled:
 		return 12

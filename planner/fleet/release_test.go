@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner/rollout"
 )
 
@@ -80,7 +81,7 @@ func TestReleaseWhileUpdating(t *testing.T) {
 func TestReleaseCrashAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	all := []string{"east", "west", "north"}
-	for n, reached := 1, true; reached; n += every(5) {
+	for n, reached := 1, true; reached; n += every(sampling.Size(t, 19, 5)) {
 		opts := defaults()
 		opts.seed = uint64(n)
 		simulate(t, opts, func(f *fleet) {

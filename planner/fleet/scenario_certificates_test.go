@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -63,7 +64,7 @@ func TestReplaceALostAuthority(t *testing.T) {
 	t.Parallel()
 	for name, w := range map[string]wanted{"cockroachdb": secured(want(imageOne)), "etcd": secured(wantEtcd(etcdOne))} {
 		for _, begun := range []bool{false, true} {
-			for _, dies := range []int{0, 1, 2, 3, 4, 5, 7, 9, 12, 16, 21, 28} {
+			for _, dies := range sampling.Subset(t, 1, []int{0, 1, 2, 3, 4, 5, 7, 9, 12, 16, 21, 28}) {
 				t.Run(fmt.Sprint(name, " ", begun, " ", dies), func(t *testing.T) {
 					t.Parallel()
 					simulate(t, defaults(), func(f *fleet) { f.replacesLost(w, begun, dies) })
@@ -172,7 +173,7 @@ func (f *fleet) recordsTrust() {
 func TestReplaceTheAuthority(t *testing.T) {
 	t.Parallel()
 	for name, w := range map[string]wanted{"cockroachdb": secured(want(imageOne)), "etcd": secured(wantEtcd(etcdOne))} {
-		for _, dies := range []int{0, 1, 2, 3, 4, 5, 6, 8, 10, 13, 17, 20, 24, 28, 32, 36, 40} {
+		for _, dies := range sampling.Subset(t, 2, []int{0, 1, 2, 3, 4, 5, 6, 8, 10, 13, 17, 20, 24, 28, 32, 36, 40}) {
 			t.Run(fmt.Sprint(name, " ", dies), func(t *testing.T) {
 				t.Parallel()
 				simulate(t, defaults(), func(f *fleet) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -97,7 +98,7 @@ func TestClaimDeletedDuringARun(t *testing.T) {
 func TestCrashesWhileADiskIsLost(t *testing.T) {
 	t.Parallel()
 	id := bankIn("west", 1)
-	for at, ended := 1, false; !ended; at++ {
+	for at, ended, stride := 1, false, sampling.Size(t, 29, 1); !ended; at += stride {
 		simulate(t, defaults(), func(f *fleet) {
 			w := installed(f)
 			f.do(func() { f.clusters["west"].deleteClaim(id, regions.Retain) })

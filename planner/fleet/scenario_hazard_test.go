@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -119,7 +120,7 @@ func TestUpdateOfTwoAtOnce(t *testing.T) {
 // only once the database is whole.
 func TestRepairThatIsNoneAnyMore(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(12) {
+	for seed := range uint64(sampling.Size(t, 2, 12)) {
 		opts := defaults()
 		opts.seed, opts.controllerLag, opts.startTime = seed, 3*time.Second, 3*time.Second
 		simulate(t, opts, func(f *fleet) {

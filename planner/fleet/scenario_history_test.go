@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -60,7 +61,7 @@ func TestEveryClusterTellsHowFarADeadRunCame(t *testing.T) {
 	(&crash{kind: update, begin: begin, goOn: func(*fleet, kind) {}}).run(t, 1, writes.fault)
 	told := 0
 	for _, f := range []fault{crashBefore, crashAfter} {
-		for _, point := range writes.points(f, 23) {
+		for _, point := range sampling.Subset(t, 3, writes.points(f, 23)) {
 			simulate(t, defaults(), func(world *fleet) {
 				update.prepared(world)
 				killed := begin(world, update)
@@ -83,7 +84,7 @@ func TestEveryClusterTellsHowFarADeadRunCame(t *testing.T) {
 			})
 		}
 	}
-	if told < 30 {
+	if told < sampling.Size(t, 3, 30) {
 		t.Errorf("only %d clusters had something to tell", told)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -56,7 +57,7 @@ func TestAuthorityRenewsItself(t *testing.T) {
 	}
 	for name, w := range map[string]wanted{"cockroachdb": managed(want(imageOne)), "etcd": managed(wantEtcd(etcdOne))} {
 		for _, renewed := range [][]string{{"west"}, {"east", "west", "north"}} {
-			for _, dies := range dying {
+			for _, dies := range sampling.Subset(t, 1, dying) {
 				t.Run(fmt.Sprint(name, " ", len(renewed), " ", dies), func(t *testing.T) {
 					t.Parallel()
 					simulate(t, defaults(), func(f *fleet) { f.handsOn(w, renewed, dies) })
@@ -70,7 +71,7 @@ func TestAuthorityRenewsItself(t *testing.T) {
 // one's certificates.
 func TestAuthorityRenewsItselfTwice(t *testing.T) {
 	t.Parallel()
-	for _, dies := range []int{14, 27, 31, 34} {
+	for _, dies := range sampling.Subset(t, 1, []int{14, 27, 31, 34}) {
 		t.Run(fmt.Sprint(dies), func(t *testing.T) {
 			t.Parallel()
 			simulate(t, defaults(), func(f *fleet) { f.handsOn(managed(want(imageOne)), []string{"east", "west", "north"}, dies, "west") })
@@ -122,7 +123,7 @@ func TestAuthorityRenewsItselfMeanwhile(t *testing.T) {
 	t.Parallel()
 	var usual time.Duration // until the first certificates are handed on
 	simulate(t, defaults(), func(f *fleet) { usual = f.renewsBefore(0) })
-	for i := range 12 {
+	for _, i := range sampling.Subset(t, 1, upTo(12)) {
 		simulate(t, defaults(), func(f *fleet) { f.renewsBefore(usual - time.Duration(i)*8*time.Millisecond) })
 	}
 }

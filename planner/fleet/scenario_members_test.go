@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -254,7 +255,7 @@ func TestMembersChangeAmongLosses(t *testing.T) {
 			_, plan = inputOf(t, model, c[1])
 			steps := slices.DeleteFunc(plan.Steps, func(s planner.Step) bool { return !s.Traits().Counts && !s.Traits().Removes })
 			losses := []string{"r-east", "r-north", "node:east/bank-1", "west/bank-0", "quorate"}
-			for i := 0; i < len(steps)*len(losses); i += every(4) {
+			for i := 0; i < len(steps)*len(losses); i += every(sampling.Size(t, 13, 4)) {
 				step, loss := steps[i/len(losses)], losses[i%len(losses)]
 				if o := lost(t, c[0], c[1], func(s planner.Step) bool { return s.ID == step.ID }, loss); o.Stuck != "" {
 					t.Errorf("%s lost at %s: %s", loss, step.ID, o.Stuck)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -41,7 +42,7 @@ func (f *fleet) refusedWith(what string, plan *planner.Plan, want ...string) {
 func TestCertificatesAfterSpreading(t *testing.T) {
 	from := adoptedEtcd(3)
 	to, all := from.spreadTo(1, 1, 1), map[string]func(*fleet){}
-	for dies := 0; dies < moveWrites; dies += 5 {
+	for dies := 0; dies < moveWrites; dies += sampling.Size(t, 15, 5) {
 		all[fmt.Sprint(dies)] = func(f *fleet) {
 			f.must(f.prepare(from, "adopted"))
 			f.must(f.prepare(to, "spread"))

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -79,7 +80,7 @@ func TestForeignTemplates(t *testing.T) {
 	if steps < 3*len(edits) {
 		t.Fatalf("an update has only %d steps", steps)
 	}
-	for i := range steps {
+	for i := range sampling.Size(t, len(edits), steps) {
 		for j, e := range edits {
 			if j != i%len(edits) && os.Getenv("QUORATE_SEEDS") == "" {
 				continue

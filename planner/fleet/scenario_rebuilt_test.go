@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -106,8 +107,9 @@ func TestRebuilt(t *testing.T) {
 // again once most of the others have that on record.
 func TestRebuiltAfterACrash(t *testing.T) {
 	t.Parallel()
+	stride := sampling.Size(t, 30, 2)
 	for first, says := range []bool{true, false} {
-		for at, ended := 1+first, false; !ended; at += 2 {
+		for at, ended := 1+first, false; !ended; at += stride {
 			simulate(t, defaults(), func(f *fleet) {
 				w := installed(f)
 				f.rebuild("east", "second")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/regions"
 )
 
@@ -25,7 +26,7 @@ const moveWrites = 15
 func TestToCertificatesAndBack(t *testing.T) {
 	t.Parallel()
 	without, either, required := securities()
-	for dies := range moveWrites {
+	for _, dies := range sampling.Subset(t, 2, upTo(moveWrites)) {
 		t.Run(fmt.Sprint(dies), func(t *testing.T) {
 			t.Parallel()
 			simulate(t, defaults(), func(f *fleet) {
@@ -62,7 +63,7 @@ func TestTurnsRoundWhileMoving(t *testing.T) {
 		"back to optional ones": {required, either, without, "https", "http"},
 		"to none":               {either, without, required, "http", "https"},
 	} {
-		for dies := range moveWrites {
+		for _, dies := range sampling.Subset(t, 2, upTo(moveWrites)) {
 			t.Run(fmt.Sprint(name, "/", dies), func(t *testing.T) {
 				t.Parallel()
 				simulate(t, defaults(), func(f *fleet) {

@@ -2,11 +2,13 @@ package fleet
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -23,10 +25,10 @@ func worlds() map[string]options {
 // everywhere runs a scenario in each kind of world.
 func everywhere(t *testing.T, scenario func(*fleet)) {
 	t.Helper()
-	for name, opts := range worlds() {
+	for _, name := range sampling.Subset(t, 1, slices.Sorted(maps.Keys(worlds()))) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			simulate(t, opts, scenario)
+			simulate(t, worlds()[name], scenario)
 		})
 	}
 }

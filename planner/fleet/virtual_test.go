@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -56,7 +57,7 @@ func TestModelsTakeTheSameCourseEachTime(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			first := course(t, New(commands[0].topology(t), assumed), commands...)
-			for range 3 {
+			for range sampling.Size(t, 1, 3) {
 				if again := course(t, New(commands[0].topology(t), assumed), commands...); !slices.Equal(first, again) {
 					t.Fatalf("two courses differ, first at %s", firstDifference(first, again))
 				}

@@ -2,9 +2,11 @@ package fleet
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"quorate.dev/quorate/kustomize"
@@ -95,14 +97,30 @@ func (w wanted) votersText() string {
 
 func (w wanted) loadProfile(t testing.TB) kustomize.Profile {
 	t.Helper()
-	profile, err := kustomize.ProfileOf(w.topology(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	return w.profileFor(w.topology(t))
+}
+
+// profileFor returns the profile of an already parsed topology, with the test's changes.
+func (w wanted) profileFor(topology *regions.Topology) kustomize.Profile {
+	profile := cachedProfile(topology)
 	if w.profile != nil {
 		w.profile(&profile)
 	}
 	return profile
+}
+
+// profileCache maps a topology in JSON to its profile. Decoding a profile takes longer than planning a run.
+var profileCache sync.Map
+
+// cachedProfile returns a shallow copy: callers may replace its fields, but must not modify its maps, slices or pointers.
+func cachedProfile(topology *regions.Topology) kustomize.Profile {
+	key := string(certain(json.Marshal(topology)))
+	profile, found := profileCache.Load(key)
+	if !found {
+		profile = certain(kustomize.ProfileOf(topology))
+		profileCache.Store(key, profile)
+	}
+	return profile.(kustomize.Profile)
 }
 
 func wantEtcd(image string) wanted {

@@ -40,6 +40,7 @@ func layers() []layer {
 	all := append(slices.Clone(running), "atomicfile", "docs/schema", "cmd/internal/*", "regions/*", "kustomize/*", "dns/*")
 	return []layer{
 		{"atomicfile", adapter, nil},
+		{"internal/sampling", support, nil},
 
 		{"regions/addresses", pure, nil},
 		{"internal/survival", pure, nil},

@@ -16,6 +16,7 @@ import (
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/internal/sampling"
 )
 
 // hurried makes commands under the race detector end at once: by default each waits for a second, and there are hundreds.
@@ -43,7 +44,14 @@ func TestScripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	wide := sampling.Wide(t)
 	testscript.Run(t, testscript.Params{
+		Condition: func(name string) (bool, error) {
+			if name != "wide" {
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return wide, nil
+		},
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
@@ -56,6 +64,7 @@ func TestScripts(t *testing.T) {
 			said[strings.TrimPrefix(filepath.Base(env.WorkDir), "script-")], env.Values[transcript{}] = heard, heard
 			env.Setenv("EXAMPLE", example)
 			env.Setenv("GORACE", hurried)
+			env.Setenv("GOGC", os.Getenv("GOGC")) // the Makefile raises it to save CPU time
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("KUBECONFIG", filepath.Join(env.WorkDir, "kubeconfig"))
 			return nil

@@ -82,9 +82,14 @@ func (b bug) isFound(t *testing.T) {
 	for _, p := range b.Tests {
 		args = append(args, "./"+p)
 	}
-	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir, cmd.Env = root, append(os.Environ(), "QUORATE_SEEDS=", "QUORATE_BUGS=") // a few histories are enough
-	out, err := cmd.CombinedOutput()
+	var out []byte
+	for _, sample := range []string{"quick", "wide"} { // the wide sample runs only if the quick one misses the bug
+		cmd := exec.CommandContext(t.Context(), "go", args...)
+		cmd.Dir, cmd.Env = root, append(os.Environ(), "QUORATE_SAMPLE="+sample, "QUORATE_SEEDS=", "QUORATE_BUGS=")
+		if out, err = cmd.CombinedOutput(); err != nil {
+			break
+		}
+	}
 	switch {
 	case err == nil:
 		t.Errorf("no test of %s finds it", strings.Join(b.Tests, ", "))

@@ -5,21 +5,23 @@ stages:
   - {stage: test-unit, share: 350, took: 457, processor: 847, compiling: 507}
   - {stage: generate-check, share: 0, took: 8, processor: 10, compiling: 6}
   - {stage: test-lock, share: 0, took: 23, processor: 22, compiling: 0}
+  - {stage: test-wide, share: 350, took: 0, processor: 0, compiling: 0}
   - {stage: test-integration, share: 1230, took: 1143, processor: 2052, compiling: 909}
   - {stage: test-names, share: 120, took: 85, processor: 73, compiling: 6}
   - {stage: test-browser, share: 60, took: 61, processor: 56, compiling: 2}
   - {stage: test-containers, share: 2050, took: 683, processor: 1342, compiling: 179}
 tests:
-  - {test: cmd/internal/e2e/containers.TestStory, stage: test-containers, took: 565, processor: 1100, why: "covers the lifecycle of real etcd under write load: certificates, an upgrade, region loss, leader loss, a network partition, a drill and membership changes"}
+  - {test: cmd/internal/e2e/containers.TestStory, stage: test-containers, took: 505, processor: 985, why: "covers the lifecycle of real etcd under write load: certificates, an upgrade, region loss, a network partition drill and membership changes"}
   - {test: cmd/internal/e2e/containers.TestSpread, stage: test-containers, took: 300, processor: 300, why: "migrates an adopted real etcd from one cluster to three regions under write load, which is the main use case"}
   - {test: cmd/sandbox.TestContainers, stage: test-containers, took: 102, processor: 202, why: "the container demo runs as root, and must leave the machine unchanged"}
   - {test: cmd/internal/e2e/containers.TestNamesFollowPods, stage: test-containers, took: 186, processor: 185, why: "DNS records track pod IPs in real clusters, which is a core feature"}
   - {test: cmd/internal/e2e/containers.TestQuotaFullOfLiveData, stage: test-containers, took: 243, processor: 150, why: "a real etcd whose quota is full of live data accepts writes again after following the hint in status"}
   - {test: cmd/internal/e2e/containers.TestWhoMayConnect, stage: test-containers, took: 85, processor: 85, why: "a real NetworkPolicy agent admits only the clients that the topology lists, over IPv4 and IPv6"}
   - {test: cmd/internal/e2e.TestGuidesAsTyped, stage: test-integration, took: 250, processor: 75, why: "the commands in the guides work exactly as written"}
-  - {test: cmd/internal/cli.TestScripts, stage: test-unit, took: 90, processor: 75, why: "covers every command, flag and exit code"}
+  - {test: cmd/internal/cli.TestScripts, stage: test-wide, took: 90, processor: 75, why: "also simulates every loss at every step of an upgrade"}
   - {test: cmd/sandbox.TestSandbox, stage: test-integration, took: 64, processor: 66, why: "all other tests depend on the sandbox, including its crash recovery"}
-  - {test: planner/fleet.TestCrashAtEveryWrite, stage: test-unit, took: 60, processor: 56, why: "re-running the command completes a run that was killed at any write"}
+  - {test: planner/fleet.TestCrashAtEveryWrite, stage: test-wide, took: 60, processor: 56, why: "re-running the command completes a run that was killed at any write"}
+  - {test: cmd/internal/cli.TestScripts, stage: test-unit, took: 70, processor: 55, why: "covers every command, flag and exit code"}
   - {test: cmd/internal/e2e.TestDestroy, stage: test-integration, took: 139, processor: 46, why: "destroy removes the whole deployment, and the same database can be reinstalled from retained data"}
   - {test: cmd/internal/e2e.TestDisksGrow, stage: test-integration, took: 134, processor: 44, why: "expands nine volumes against real API servers, with different driver behaviours and killed runs"}
   - {test: cmd/internal/e2e.TestExactlyThePrintedRights, stage: test-integration, took: 130, processor: 43, why: "the printed RBAC permissions are both necessary and sufficient"}
@@ -31,16 +33,12 @@ tests:
   - {test: cmd/internal/e2e.TestPipeline, stage: test-integration, took: 98, processor: 31, why: "a plan that was reviewed in a pull request is applied unchanged"}
   - {test: cmd/internal/e2e.TestRebuiltClusters, stage: test-integration, took: 90, processor: 30, why: "a rebuilt cluster rejoins with its replicas"}
   - {test: cmd/internal/e2e.TestRegionLeaves, stage: test-integration, took: 90, processor: 30, why: "a region is added and removed, and only its volumes are retained"}
-  - {test: cmd/internal/e2e.TestAdopt, stage: test-integration, took: 95, processor: 29, why: "existing installations are adopted without a restart"}
   - {test: dns/rfc2136.TestMatrix, stage: test-names, took: 73, processor: 28, why: "every supported DNS server accepts the same updates"}
-  - {test: cmd/internal/e2e.TestLostCertificateAuthority, stage: test-integration, took: 82, processor: 27, why: "losing the CA key does not lock out replicas or clients"}
-  - {test: cmd/internal/e2e.TestGuideOnAServer, stage: test-integration, took: 82, processor: 26, why: "a real API server accepts the guide's manifests for each cloud"}
   - {test: cmd/internal/e2e.TestOneNamespaceDecidesNothingElsewhere, stage: test-integration, took: 81, processor: 26}
   - {test: cmd/internal/e2e.TestTerraform, stage: test-integration, took: 77, processor: 25, why: "quorate works when run by real Terraform"}
   - {test: cmd/internal/e2e.TestStory, stage: test-integration, took: 76, processor: 25, why: "covers the lifecycle of simulated CockroachDB on real control planes"}
   - {test: cmd/internal/e2e.TestOtherHands, stage: test-integration, took: 78, processor: 24}
   - {test: cmd/internal/e2e.TestGeneric, stage: test-integration, took: 77, processor: 24}
-  - {test: cmd/internal/e2e.TestFaultsOfAPIServers, stage: test-integration, took: 75, processor: 24}
   - {test: cmd/internal/e2e.TestDeletedClaims, stage: test-integration, took: 74, processor: 23, why: "no run deletes a pod whose PVC is being deleted; most of the time is spent waiting for the sandbox"}
   - {test: cmd/internal/e2e.TestNamesInBIND, stage: test-integration, took: 69, processor: 23}
   - {test: cmd/internal/e2e.TestKilled, stage: test-integration, took: 67, processor: 22}
@@ -54,45 +52,41 @@ tests:
   - {test: cmd/internal/e2e.TestCredentials, stage: test-integration, took: 57, processor: 19, why: "installs in-cluster DNS servers and checks that their tokens do not leak"}
   - {test: cmd/internal/e2e.TestOverlaysAppliedByOthers, stage: test-integration, took: 59, processor: 18}
   - {test: cmd/internal/e2e.TestUpgradeIsFinalizedLater, stage: test-integration, took: 54, processor: 17}
-  - {test: cmd/internal/e2e.TestExamplesForOthers, stage: test-integration, took: 51, processor: 16}
   - {test: cmd/internal/e2e.TestRevokedCredentials, stage: test-integration, took: 50, processor: 16}
   - {test: cmd/internal/e2e.TestBroughtCertificates, stage: test-integration, took: 48, processor: 16}
   - {test: cmd/internal/e2e.TestDatabaseWithoutAQuorum, stage: test-integration, took: 48, processor: 16}
-  - {test: planner/fleet.TestSavedCrashAtEveryWrite, stage: test-unit, took: 15, processor: 15}
+  - {test: cmd/internal/e2e.TestAdopt, stage: test-integration, took: 50, processor: 15, why: "existing installations are adopted without a restart"}
+  - {test: planner/fleet.TestSavedCrashAtEveryWrite, stage: test-wide, took: 15, processor: 15}
   - {test: cmd/internal/cli.TestSyncRecognisesItsHome, stage: test-unit, took: 34, processor: 14}
-  - {test: cmd/internal/e2e.TestBrokenImage, stage: test-integration, took: 40, processor: 13}
   - {test: cmd/internal/e2e.TestEvacuate, stage: test-integration, took: 39, processor: 12}
-  - {test: cmd/internal/e2e.TestRestrictedNamespace, stage: test-integration, took: 35, processor: 12}
-  - {test: planner/fleet.TestRandomHistories, stage: test-unit, took: 16, processor: 12}
+  - {test: planner/fleet.TestRandomHistories, stage: test-wide, took: 16, processor: 12}
   - {test: cmd/internal/e2e/containers.TestNetworkFromInside, stage: test-containers, took: 12, processor: 12}
   - {test: cmd/internal/e2e.TestRestart, stage: test-integration, took: 29, processor: 10, why: "each replica restarts exactly once and keeps its template, despite crashes"}
-  - {test: cmd/internal/e2e.TestNameServerBeginsInANewPod, stage: test-integration, took: 29, processor: 9}
   - {test: cmd/internal/e2e.TestStub, stage: test-integration, took: 28, processor: 9}
-  - {test: planner/fleet.TestStaticInstall, stage: test-unit, took: 23, processor: 9}
-  - {test: planner/fleet.TestAuthorityRenewsItself, stage: test-unit, took: 9, processor: 9}
+  - {test: planner/fleet.TestStaticInstall, stage: test-wide, took: 23, processor: 9}
+  - {test: planner/fleet.TestAuthorityRenewsItself, stage: test-wide, took: 9, processor: 9}
   - {test: cmd/sandbox/internal/cgroups.TestACgroupIsMadeWhileAnotherSandboxEnds, stage: test-unit, took: 5, processor: 9}
   - {test: cmd/internal/e2e.TestNameServerInside, stage: test-integration, took: 27, processor: 8}
-  - {test: cmd/internal/e2e.TestNameServerInPartition, stage: test-integration, took: 24, processor: 8}
   - {test: dns/serve.TestSecondaryIsAhead, stage: test-names, took: 93, processor: 6}
   - {test: cmd/internal/e2e.TestNamesFollowFast, stage: test-integration, took: 20, processor: 6}
   - {test: cmd/internal/e2e.TestApproval, stage: test-integration, took: 18, processor: 6}
-  - {test: planner/fleet.TestLeadershipMovesFirst, stage: test-unit, took: 18, processor: 6}
+  - {test: planner/fleet.TestLeadershipMovesFirst, stage: test-wide, took: 18, processor: 6}
   - {test: regions/kube.TestAFailureEndsByItself, stage: test-integration, took: 14, processor: 6}
   - {test: regions/kube.TestKeptDisks, stage: test-integration, took: 12, processor: 6, why: "with real controllers, no retained volume is lost or reused, wherever the run is killed"}
-  - {test: planner/fleet.TestRehearsalsOfAnyTopology, stage: test-unit, took: 7, processor: 6}
-  - {test: planner/fleet.TestCrashesWhileADiskIsLost, stage: test-unit, took: 6, processor: 6}
-  - {test: planner/fleet.TestDrainDuringAnUpgrade, stage: test-unit, took: 18, processor: 5}
-  - {test: planner/fleet.TestTransfereeFails, stage: test-unit, took: 17, processor: 5}
+  - {test: planner/fleet.TestRehearsalsOfAnyTopology, stage: test-wide, took: 7, processor: 6}
+  - {test: planner/fleet.TestCrashesWhileADiskIsLost, stage: test-wide, took: 6, processor: 6}
+  - {test: planner/fleet.TestDrainDuringAnUpgrade, stage: test-wide, took: 18, processor: 5}
+  - {test: planner/fleet.TestTransfereeFails, stage: test-wide, took: 17, processor: 5}
   - {test: cmd/internal/e2e.TestChainedClusters, stage: test-integration, took: 15, processor: 5}
   - {test: cmd/internal/cli.TestRebuiltFlag, stage: test-unit, took: 10, processor: 5}
   - {test: cmd/internal/cli.TestStandingBeginsWithoutTheMute, stage: test-unit, took: 10, processor: 5}
-  - {test: planner/fleet.TestRebuiltAfterACrash, stage: test-unit, took: 6, processor: 5}
+  - {test: planner/fleet.TestRebuiltAfterACrash, stage: test-wide, took: 6, processor: 5}
   - {test: kustomize/build.TestEqualsWhatTheToolsPrint, stage: test-integration, took: 4, processor: 5}
-  - {test: planner/fleet.TestEvacuate, stage: test-unit, took: 15, processor: 4}
-  - {test: planner/fleet.TestLossesEndAsThePlanSays, stage: test-unit, took: 15, processor: 4}
+  - {test: planner/fleet.TestEvacuate, stage: test-wide, took: 15, processor: 4}
+  - {test: planner/fleet.TestLossesEndAsThePlanSays, stage: test-wide, took: 15, processor: 4}
   - {test: cmd/internal/e2e.TestNameServerRenewsItsTokens, stage: test-integration, took: 12, processor: 4}
   - {test: dns/dnstest/servers.TestPrimaryTakesUpdatesOfTheKeysHolderAlone, stage: test-names, took: 9, processor: 4}
-  - {test: planner/fleet.TestCrashWhileMembersChange, stage: test-unit, took: 4, processor: 4}
+  - {test: planner/fleet.TestCrashWhileMembersChange, stage: test-wide, took: 4, processor: 4}
   - {test: cmd/internal/cli.TestServeRecognisesWhoComesBack, stage: test-unit, took: 9, processor: 3}
   - {test: cmd/internal/e2e.TestTwoWriters, stage: test-integration, took: 8, processor: 3}
   - {test: dns/dnstest/servers.TestSecondaryFollows, stage: test-names, took: 8, processor: 3}
@@ -100,21 +94,21 @@ tests:
   - {test: dns/rfc2136.TestContractOnRealServers, stage: test-names, took: 6, processor: 3}
   - {test: regions/kube.TestDialPodOutlivesASilentSPDY, stage: test-unit, took: 5, processor: 3}
   - {test: dns/serve.TestKill9, stage: test-names, took: 4, processor: 3}
-  - {test: planner/fleet.TestTurnsRoundWhileMoving, stage: test-unit, took: 4, processor: 3}
-  - {test: planner/fleet.TestFailuresEndWithoutQuorate, stage: test-unit, took: 3, processor: 3}
-  - {test: planner/fleet.TestRehearsalsEndTheirGoroutines, stage: test-unit, took: 2, processor: 3}
+  - {test: planner/fleet.TestTurnsRoundWhileMoving, stage: test-wide, took: 4, processor: 3}
+  - {test: planner/fleet.TestFailuresEndWithoutQuorate, stage: test-wide, took: 3, processor: 3}
+  - {test: planner/fleet.TestRehearsalsEndTheirGoroutines, stage: test-wide, took: 2, processor: 3}
   - {test: dns/serve.TestSecondaries, stage: test-names, took: 15, processor: 2}
   - {test: cmd/sandbox/internal/security.TestNodesAndClients, stage: test-unit, took: 10, processor: 2}
-  - {test: planner/fleet.TestReplaceALostAuthority, stage: test-unit, took: 8, processor: 2}
+  - {test: planner/fleet.TestReplaceALostAuthority, stage: test-wide, took: 8, processor: 2}
   - {test: cmd/internal/e2e.TestPipelineTrustsNoFile, stage: test-integration, took: 7, processor: 2}
   - {test: regions/kube.TestPodsThatMayNotBeMade, stage: test-integration, took: 7, processor: 2}
   - {test: dns/rfc2136.TestGuideGivesTheRightsThatAreNeeded, stage: test-names, took: 5, processor: 2}
   - {test: regions/kube.TestHoldEvictions, stage: test-integration, took: 5, processor: 2}
   - {test: cmd/internal/drills.TestRealOutages, stage: test-unit, took: 4, processor: 2}
-  - {test: cmd/internal/view.TestNobodyElseBeginsALine, stage: test-unit, took: 3, processor: 2}
+  - {test: cmd/internal/view.TestNobodyElseBeginsALine, stage: test-wide, took: 3, processor: 2}
   - {test: planner.TestSavedGoesOn, stage: test-unit, took: 3, processor: 2}
-  - {test: planner/fleet.TestForeignTemplates, stage: test-unit, took: 3, processor: 2}
-  - {test: planner/fleet.TestToCertificatesAndBack, stage: test-unit, took: 3, processor: 2}
+  - {test: planner/fleet.TestForeignTemplates, stage: test-wide, took: 3, processor: 2}
+  - {test: planner/fleet.TestToCertificatesAndBack, stage: test-wide, took: 3, processor: 2}
   - {test: regions.TestSmallestChange, stage: test-unit, took: 3, processor: 2}
   - {test: regions/kube.TestHoldKeepsRealEvictions, stage: test-integration, took: 3, processor: 2}
   - {test: cmd/internal/cli.TestScaleOnATerminal, stage: test-unit, took: 2, processor: 2}
@@ -127,7 +121,7 @@ tests:
   - {test: cmd/internal/e2e.TestPipelineCommentsLongPlans, stage: test-integration, took: 4, processor: 1}
   - {test: dns/serve.TestNotify, stage: test-names, took: 4, processor: 1}
   - {test: dns/stub.TestDelegationInCoreDNS, stage: test-names, took: 4, processor: 1}
-  - {test: planner/fleet.TestReplaceTheAuthority, stage: test-unit, took: 4, processor: 1}
+  - {test: planner/fleet.TestReplaceTheAuthority, stage: test-wide, took: 4, processor: 1}
   - {test: cmd/internal/e2e.TestPipelineLeavesOthersAlone, stage: test-integration, took: 3, processor: 1}
   - {test: cmd/internal/view.TestDoor, stage: test-unit, took: 3, processor: 1}
   - {test: dns/serve.TestSecondaryThatBeginsOverUDP, stage: test-names, took: 3, processor: 1}

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/fullness"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/fleet"
@@ -170,9 +171,11 @@ func TestNobodyElseBeginsALine(t *testing.T) {
 	t.Parallel()
 	in := upgrade(t)
 	saved := planner.Save(planner.Build(in), in)
-	tried := 0
+	tried, stride := 0, sampling.Size(t, 8, 1)
 	shown := func(at string) {
-		tried++
+		if tried++; tried%stride != 0 {
+			return
+		}
 		plan := planner.Build(in)
 		var out bytes.Buffer
 		view.Plan(&out, view.Style{}, plan)
