@@ -247,8 +247,10 @@ func refuseDestroyedDisks(pic *picture, d *draft) {
 		})
 		if len(ids) > 0 {
 			d.refuse(Refusal{
-				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". `quorate destroy` would not preserve this data",
-				Hint: pic.volumeAtRiskHint(s, ids) + ". If you want to delete the data too, run `quorate destroy --delete-data " +
+				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". `quorate destroy` terminates all pods, so this data " +
+					"would be lost",
+				Hint: pic.volumeAtRiskHint(s, ids) + ". To uninstall the database and delete all of its data, run `quorate destroy " +
+					"--delete-data " +
 					d.plan.Deployment + "` instead",
 			})
 		}

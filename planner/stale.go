@@ -70,7 +70,7 @@ func movedObjects(cluster string, before, after []RenderedDigest) []Moved {
 		case !known:
 			moved(o.Object, "was added to the overlay")
 		case digest != o.Digest:
-			moved(o.Object, "is now rendered differently, because the topology or your manifests changed")
+			moved(o.Object, "no longer matches the saved plan, because the topology or your manifests changed")
 		}
 	}
 	for _, o := range before {

@@ -35,8 +35,8 @@ func (c *corefile) host() (Host, error) {
 			z := zoneOf(key.text)
 			if z.unknown {
 				unknown = &SyntaxError{
-					Line: b.line, Why: "cannot expand " + key.text + " in this server block. Replace it with its literal value. quorate " +
-						"must find the server block of the root zone (`.`), because the stub entry uses the same port",
+					Line: b.line, Why: "quorate cannot determine the DNS zone and port of the Corefile's server block " + key.text +
+						", because they come from a variable. Replace the variable with its value",
 				}
 			}
 			if z.name != "." || found && portOf(z.port) != portOf(out.Port) {

@@ -60,7 +60,7 @@ func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
 	var problems []error
 	for _, c := range changes {
 		if err := e.change(c); err != nil {
-			problems = append(problems, fmt.Errorf("cannot set the replica count of %s: %w", c.place(), err))
+			problems = append(problems, fmt.Errorf("cannot set the replica count of %q: %w", c.place(), err))
 		}
 	}
 	if err := errors.Join(problems...); err != nil {
