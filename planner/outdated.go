@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/regions"
 )
 
@@ -86,9 +87,8 @@ func (p *pool) outdatedReplicasInPool() outdated {
 
 // isStuck reports whether the replica's pod exists but does not serve, and a new pod from another revision may change that.
 func (r replica) isStuck() bool {
-	pod := r.pool.pod(r.ordinal)
-	if pod == nil || pod.Up() || pod.Terminating || slices.Contains(r.pool.joins, r.ordinal) || r.pool.out[r.ordinal] != "" {
-		return false
+	if slices.Contains(r.pool.joins, r.ordinal) || r.pool.out[r.ordinal] != "" {
+		return false // it needs a membership change, which a new pod does not make
 	}
-	return pod.Waiting != "" || pod.Revision != r.pool.live.CurrentRevision
+	return replicas.IsStuck(r.pool.live, r.pool.pod(r.ordinal))
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -164,11 +165,7 @@ func (g guard) hangs(v view, targets []regions.ReplicaID) bool {
 // by the time its controller takes it down.
 func stuck(v view, id regions.ReplicaID) bool {
 	state := v.states[id.Cluster]
-	set, pod := planner.FindSet(state, id.Pool), planner.FindPod(state, id)
-	if set == nil || pod == nil || pod.Up() || pod.Terminating {
-		return false
-	}
-	return pod.Waiting != "" || pod.Revision != set.CurrentRevision
+	return replicas.IsStuck(planner.FindSet(state, id.Pool), planner.FindPod(state, id))
 }
 
 // onlyFailing tells whether the targets fail to start, and all others that are down do so too, or run and wait for a

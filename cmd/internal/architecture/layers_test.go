@@ -53,6 +53,7 @@ func layers() []layer {
 
 		{"internal/hooks", pure, []string{"internal/survival"}},
 		{"kustomize/profiles", pure, []string{"internal/hooks"}},
+		{"internal/replicas", pure, []string{"regions"}},
 		{"internal/manifest", pure, []string{"regions", "kustomize/profiles", "kustomize/startup"}},
 		{"kustomize", pure, []string{"regions", "regions/certificates", "kustomize/profiles", "internal/hooks", "internal/manifest"}},
 		{"kustomize/answers", pure, []string{"regions", "kustomize"}},
