@@ -14,21 +14,3 @@ type Resizing interface {
 	// and revisions. The set is among ClusterState.Ending until the garbage collector has let go of all of them.
 	Orphan(ctx context.Context, cluster string, set regions.StatefulSetState) error
 }
-
-var _ Resizing = lockedResizing{}
-
-type lockedResizing struct{ locked }
-
-func (l lockedResizing) Grow(ctx context.Context, cluster string, claim regions.ClaimState, size string) error {
-	if err := l.lock.check(); err != nil {
-		return err
-	}
-	return l.ports.Resizing.Grow(ctx, cluster, claim, size)
-}
-
-func (l lockedResizing) Orphan(ctx context.Context, cluster string, set regions.StatefulSetState) error {
-	if err := l.lock.check(); err != nil {
-		return err
-	}
-	return l.ports.Resizing.Orphan(ctx, cluster, set)
-}

@@ -17,17 +17,6 @@ type Disposal interface {
 	Discard(ctx context.Context, cluster string, disk regions.GivenUp) (regions.Remains, error)
 }
 
-var _ Disposal = lockedDisposal{}
-
-type lockedDisposal struct{ locked }
-
-func (l lockedDisposal) Discard(ctx context.Context, cluster string, disk regions.GivenUp) (regions.Remains, error) {
-	if err := l.lock.check(); err != nil {
-		return regions.Remains{}, err
-	}
-	return l.ports.Disposal.Discard(ctx, cluster, disk)
-}
-
 // volumeRecheck is how often a wait asks for volumes, which are not watched.
 const volumeRecheck = time.Second
 

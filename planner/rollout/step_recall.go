@@ -43,7 +43,7 @@ func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id r
 		claim := disk.In(state)
 		bound := claim != nil && !claim.Terminating
 		if bound && disk.Volume != "" && r.Retention != nil {
-			switch done, err := r.restore(ctx, id.Cluster, disk); {
+			switch done, err := r.Retention.Restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
 				r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica %s): "+
 					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", regions.InLine(disk.Volume), id,
@@ -68,13 +68,6 @@ func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id r
 			record.ForgetVolume(volume)
 		}
 	})
-}
-
-func (r recallStep) restore(ctx context.Context, cluster string, disk regions.GivenUp) (bool, error) {
-	if err := r.lock.check(); err != nil {
-		return false, err
-	}
-	return r.Retention.Restore(ctx, cluster, disk)
 }
 
 // finishRetaining retains the PVs whose original PVCs are terminating or gone. If the replica's member still depends on one of them, the

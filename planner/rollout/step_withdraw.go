@@ -39,13 +39,13 @@ func (w withdrawStep) perform(ctx context.Context) error {
 			"`quorate apply`")
 	}
 	if w.Topology.IssuesCertificates() && !sharesCluster(seen, w.Topology, w.step.Cluster) {
-		if err := withdrawn(w.stepBase, func() ([]string, error) { return w.Withdrawal.EndAuthority(ctx, w.step.Cluster) }); err != nil {
+		if err := w.noteLeftovers(w.Withdrawal.EndAuthority(ctx, w.step.Cluster)); err != nil {
 			return err
 		}
 	}
 	w.releaseEvictions(ctx) // their renewal still names the cluster
 	w.lock.letGo(ctx, w.Clock, w.step.Cluster)
-	if err := withdrawn(w.stepBase, func() ([]string, error) { return w.Withdrawal.EndLeases(ctx, w.step.Cluster, w.Run) }); err != nil {
+	if err := w.noteLeftovers(w.Withdrawal.EndLeases(ctx, w.step.Cluster, w.Run)); err != nil {
 		return err
 	}
 	return ifDenied(w.endRecord(ctx, seen.states[w.step.Cluster]), nextIfDeleteDenied)
@@ -159,13 +159,9 @@ func sharesCluster(v view, t *regions.Topology, leaver string) bool {
 	})
 }
 
-// withdrawn does something by the port Withdrawal while the run has the lock, and notes what stays.
-func withdrawn(b stepBase, end func() ([]string, error)) error {
-	if err := b.lock.check(); err != nil {
-		return err
-	}
-	stays, err := end()
-	for _, text := range stays {
+// noteLeftovers takes the result of a Withdrawal method. It emits a note for each object that was not deleted, and returns the error.
+func (b stepBase) noteLeftovers(notes []string, err error) error {
+	for _, text := range notes {
 		b.emit(Event{Type: EventNote, Cluster: b.step.Cluster, Message: text})
 	}
 	return err
@@ -189,8 +185,7 @@ func (f forgetStep) perform(ctx context.Context) error {
 		if f.Topology.NameServerInCluster() == nil || regions.Leaves(f.Topology, cluster) {
 			continue
 		}
-		end := func() ([]string, error) { return f.Withdrawal.EndAccess(ctx, cluster, f.step.Cluster) }
-		if err := withdrawn(f.stepBase, end); err != nil {
+		if err := f.noteLeftovers(f.Withdrawal.EndAccess(ctx, cluster, f.step.Cluster)); err != nil {
 			return err
 		}
 	}

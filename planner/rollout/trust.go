@@ -28,40 +28,6 @@ type HandingOn interface {
 	EraseIssued(ctx context.Context, cluster, name string) (why string, err error)
 }
 
-type lockedCertificates struct{ locked }
-
-func (l lockedCertificates) Trust(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	if err := l.lock.check(); err != nil {
-		return err
-	}
-	return l.ports.HandingOn.Trust(ctx, cluster, given)
-}
-
-func (l lockedCertificates) HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	if err := l.lock.check(); err != nil {
-		return err
-	}
-	return l.ports.HandingOn.HandOn(ctx, cluster, given)
-}
-
-func (l lockedCertificates) EraseIssued(ctx context.Context, cluster, name string) (string, error) {
-	if err := l.lock.check(); err != nil {
-		return "", err
-	}
-	return l.ports.HandingOn.EraseIssued(ctx, cluster, name)
-}
-
-func (l lockedCertificates) Issue(ctx context.Context, cluster string, generation int) error {
-	if err := l.lock.check(); err != nil {
-		return err
-	}
-	return l.ports.Certificates.Issue(ctx, cluster, generation)
-}
-
-func (l lockedCertificates) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
-	return l.ports.Certificates.Shown(ctx, id, state)
-}
-
 // certified are the replicas of a cluster that serve with certificates.
 func (c certificatesStep) certified(state regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
