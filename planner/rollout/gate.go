@@ -13,7 +13,24 @@ import (
 )
 
 // gate is the health check of the database itself.
-type gate struct{ stepBase }
+type gate struct {
+	stepBase
+	policy healthPolicy
+}
+
+// healthPolicy lists the problems that a health check tolerates.
+type healthPolicy struct {
+	allowUnderReplicated bool // replicas are being added, so some data may still lack copies
+	allowQuotaExceeded   bool // the database may reject writes because its data quota is exhausted
+}
+
+// gate returns the step's health check, with the policy that the plan has set for the step.
+func (b stepBase) gate() gate {
+	return gate{b, healthPolicy{
+		allowUnderReplicated: b.step.Payload.Growing || b.step.Traits().Replicas == planner.Adds,
+		allowQuotaExceeded:   b.step.Payload.MayBeFull,
+	}}
+}
 
 // awaitHealthyFor waits until the database has been healthy at every look for a whole interval, with no replica down or
 // restarted between two looks. The last look also checks that it is the database on record. The database's figures lag,
@@ -88,7 +105,7 @@ func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
 	said = slices.DeleteFunc(said, func(a answers.Answer) bool { return a.Problem == "" && len(a.Outputs) == 0 })
 	missing = answers.JudgeWithout(g.rules(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
 	whole = len(missing) == 0
-	if !whole && (g.step.Payload.Growing || g.step.Traits().Replicas == planner.Adds) {
+	if !whole && g.policy.allowUnderReplicated {
 		missing = answers.JudgeGrowing(g.rules(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
 	}
 	if space := g.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
@@ -100,7 +117,7 @@ func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
 
 // rules returns the profile's gate, as it applies to the step.
 func (g gate) rules() kustomize.Gate {
-	if g.step.Payload.MayBeFull {
+	if g.policy.allowQuotaExceeded {
 		return g.Profile.Hooks.Gate.WhileFull()
 	}
 	return *g.Profile.Hooks.Gate

@@ -14,7 +14,34 @@ import (
 )
 
 // guard keeps a step from taking replicas down while that is not safe.
-type guard struct{ stepBase }
+type guard struct {
+	stepBase
+	policy guardPolicy
+}
+
+// guardPolicy selects the checks that a guard makes.
+type guardPolicy struct {
+	// recovery is for a step that the database may need in order to become healthy: it finishes an interrupted change, or starts a replica
+	// that is down. The guard then skips replica health, database health, approvals and maintenance windows. It still waits for a pause
+	// to end, for unreachable clusters, and for StatefulSets that are deleted or that their controller has not observed.
+	recovery bool
+	// ignorePause lets the step continue while the deployment is paused.
+	ignorePause bool
+	// approvalRegion is the region whose approval the step needs, if rollout.approve lists it.
+	approvalRegion string
+}
+
+// guard returns the step's guard with the default policy.
+func (b stepBase) guard() guard {
+	return guard{b, guardPolicy{ignorePause: b.finishesReplacement(), approvalRegion: b.step.Region}}
+}
+
+// recoveryGuard returns the step's guard with guardPolicy.recovery set.
+func (b stepBase) recoveryGuard() guard {
+	g := b.guard()
+	g.policy.recovery = true
+	return g
+}
 
 // errWaited: nothing is in the way any more, but something was.
 var errWaited = errors.New("the step's safety checks must be repeated, because the clusters may have changed while the step was waiting")
@@ -88,7 +115,7 @@ func (g guard) attempt(ctx context.Context, targets []regions.ReplicaID, prepare
 // asksGate tells whether the act waits for the database's own health check. It does not if the database may need the
 // act to get healthy.
 func (g guard) asksGate(v view, targets []regions.ReplicaID) bool {
-	return g.gate().exists() && !g.mends(v, targets) && !g.step.Payload.Missing
+	return g.gate().exists() && !g.mends(v, targets) && !g.policy.recovery
 }
 
 // makeReady does what comes before the act, and checks everything again if that took time. The database is asked for
@@ -210,7 +237,7 @@ func (g guard) forbids(ctx context.Context, v view, targets []regions.ReplicaID)
 	if unseen := append(unseenSets(v), awaitedSets(g.execution, v)...); len(unseen) > 0 {
 		return unseen
 	}
-	if g.step.Payload.Missing {
+	if g.policy.recovery {
 		return nil
 	}
 	others := g.excused.without(g.unhealthy(ctx, v))

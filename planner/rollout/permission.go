@@ -27,13 +27,13 @@ var errNotPermitted = errors.New("the run is waiting for `quorate resume`, an ap
 // mended at any time: only a pause stops these.
 func (g guard) forbidden(v view, targets []regions.ReplicaID) (Awaited, string) {
 	states, rollout := heard(g.execution, v), g.Topology.Spec.Rollout
-	if by := g.paused(v); by != "" && !g.finishesReplacement() {
+	if by := g.paused(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
 	}
-	if g.By.TakesBack != "" || repairs(v, targets) || g.step.Payload.Missing {
+	if g.By.TakesBack != "" || repairs(v, targets) || g.policy.recovery {
 		return "", ""
 	}
-	region := g.step.Region
+	region := g.policy.approvalRegion
 	if slices.Contains(rollout.Approve, region) && !regions.Approved(states, region, g.Run) {
 		return AwaitsApproval, fmt.Sprintf("`quorate approve %s` (required by rollout.approve)%s", region, tooFewApproved(v.all(),
 			region, g.Run))
@@ -80,7 +80,7 @@ func errPaused(by string) error {
 
 // awaitPermission waits until nothing forbids the step any more. A pause ends the wait with an error if the plan still removes a member.
 func (g guard) awaitPermission(ctx context.Context, targets []regions.ReplicaID) error {
-	g.step.Payload.Replaces = false // a replacement that waits for a window or an approval has not taken its replica down, so a pause holds
+	g.policy.ignorePause = false // a replacement that waits for a window or an approval has not taken its replica down, so a pause holds
 	var awaits Awaited
 	return g.waits().poll(ctx, wait{
 		clusters: g.clusters(), deadline: patienceForPeople, recheck: permissionRecheck, yields: true, awaits: &awaits,

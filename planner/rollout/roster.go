@@ -265,13 +265,6 @@ func joined(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// unhindered returns the guard of a step that goes on with what is half done, or mends a replica that is down. The database may need
-// it to get healthy, so only a pause and clusters that cannot be seen stop it.
-func (b stepBase) unhindered() guard {
-	b.step.Payload.Missing = true
-	return guard{b}
-}
-
 // healthy is a reason to look again unless the database passes its gate now.
 func (b stepBase) healthy(ctx context.Context, seen view) error {
 	if !b.gate().exists() {

@@ -46,8 +46,6 @@ func (b stepBase) timeout() time.Duration {
 }
 
 func (b stepBase) waits() waits       { return waits{b} }
-func (b stepBase) guard() guard       { return guard{b} }
-func (b stepBase) gate() gate         { return gate{b} }
 func (b stepBase) database() database { return database{b} }
 func (b stepBase) names() names       { return names{b} }
 func (b stepBase) quorum() quorum     { return quorum{b} }

@@ -18,7 +18,7 @@ type expelStep struct{ stepBase }
 // stay serve: one of those that dies later may lose its address too.
 func (e expelStep) perform(ctx context.Context) error {
 	out := removeStep{stepBase: e.stepBase}
-	err := e.unhindered().run(ctx, nil, func(ctx context.Context, seen view) error {
+	err := e.recoveryGuard().run(ctx, nil, func(ctx context.Context, seen view) error {
 		if unwell := reasons(e.excused.without(e.guard().unhealthy(ctx, seen))); len(unwell) > 0 {
 			return notYet(waitText(unwell))
 		}

@@ -28,7 +28,7 @@ func (j joinStep) perform(ctx context.Context) error {
 	}
 	g, prepare := j.guard(), j.healthy
 	if len(members.Of(j.target())) > 0 || j.step.Payload.Replaces {
-		g, prepare = j.unhindered(), nil
+		g, prepare = j.recoveryGuard(), nil
 	}
 	if err := g.runAfter(ctx, nil, prepare, j.begin); err != nil {
 		return err

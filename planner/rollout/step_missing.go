@@ -17,7 +17,7 @@ func (m missing) start(ctx context.Context) error {
 	together := m.step.Payload.Together
 	for {
 		ended := false
-		err := m.guard().run(ctx, nil, func(ctx context.Context, seen view) error {
+		err := m.recoveryGuard().run(ctx, nil, func(ctx context.Context, seen view) error {
 			set, err := poolIn(seen, m.step.Cluster, m.step.Payload.Pool)
 			if err != nil {
 				return err

@@ -49,7 +49,7 @@ func (r removeStep) perform(ctx context.Context) error {
 	case len(leaving) == 0 && r.recorded(seen): // already final: a pause must not leave the pod and the PVC of a removed member behind
 		err = r.untilFresh(ctx, r.timeout(), r.begin)
 	case half:
-		err = r.unhindered().run(ctx, nil, r.begin)
+		err = r.recoveryGuard().run(ctx, nil, r.begin)
 	default:
 		err = r.guarded(ctx)
 	}
@@ -72,7 +72,7 @@ func (r removeStep) recorded(seen view) bool {
 func (r removeStep) guarded(ctx context.Context) error {
 	for _, cluster := range planner.ClustersWith(r.step.Payload.Targets) {
 		g := r.guard()
-		g.step.Region = r.Topology.RegionOf(cluster)
+		g.policy.approvalRegion = r.Topology.RegionOf(cluster)
 		if err := g.awaitPermission(ctx, nil); err != nil {
 			return err
 		}

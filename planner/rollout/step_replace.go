@@ -17,7 +17,7 @@ func (b stepBase) guardReplaced(ctx context.Context, takesDown []regions.Replica
 	id := b.step.Payload.Targets[0]
 	pod := planner.FindPod(b.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
 	if len(takesDown) == 0 || !b.step.Payload.NewDisks && (pod == nil || !pod.Up()) {
-		return b.unhindered().run(ctx, nil, act)
+		return b.recoveryGuard().run(ctx, nil, act)
 	}
 	return b.guard().runAfter(ctx, takesDown, restartStep{b}.handOver, act)
 }

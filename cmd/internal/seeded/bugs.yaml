@@ -118,7 +118,7 @@
   tests: [planner/fleet]
 - bug: a paused run goes on
   file: planner/rollout/permission.go
-  was: "\tif by := g.paused(v); by != \"\" && !g.finishesReplacement() {"
+  was: "\tif by := g.paused(v); by != \"\" && !g.policy.ignorePause {"
   is: "\tif by := g.paused(v); by != \"\" && g.Run == \"\" {"
   tests: [planner/fleet]
 - bug: one approval is enough for all regions
