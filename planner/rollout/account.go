@@ -36,7 +36,7 @@ func (x *execution) account(ctx context.Context, cause error) error {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	v := x.observeAll(ctx, x.clusters())
-	stopped := &Stopped{Err: cause, Next: cmp.Or(replaceHint(x, v, cause), next(cause), x.restartHint(v, cause))}
+	stopped := &Stopped{Err: cause, Next: cmp.Or(x.replaceHint(v, cause), next(cause), x.restartHint(v, cause))}
 	for _, cluster := range x.clusters() {
 		stopped.Where = append(stopped.Where, "  "+where(v, cluster))
 	}
@@ -74,7 +74,7 @@ func (x *execution) restartHint(v view, cause error) string {
 }
 
 // replaceHint names a replica for which the run has waited in vain, and that may never start with the disk that it has.
-func replaceHint(x *execution, v view, cause error) string {
+func (x *execution) replaceHint(v view, cause error) string {
 	_, waited := errors.AsType[late](cause)
 	if _, broken := errors.AsType[wontStart](cause); !waited && !broken || !x.plan.Promise.InForce {
 		return ""

@@ -54,7 +54,7 @@ func serving(v view) []service {
 
 // learnCopies notes what the database has just said about its copies, and updates the picture of the replicas if that
 // is news.
-func learnCopies(x *execution, v view, complete bool) {
+func (x *execution) learnCopies(v view, complete bool) {
 	if x.copies.learn(v, complete) {
 		x.fleet.mu.Lock()
 		defer x.fleet.mu.Unlock()

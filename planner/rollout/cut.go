@@ -39,7 +39,7 @@ func (c cut) begin(ctx context.Context) error {
 	if reached, err := c.reaches(ctx); err != nil || !reached {
 		return errors.Join(fmt.Errorf("%w: %s", errNoMeasure, joinReplicas(c.step.Payload.Targets)), err)
 	}
-	breaking{c.execution}.begin(ctx, clusters)
+	c.startFaultRenewal(ctx, clusters)
 	c.strikes()
 	err := c.each(clusters, func(cluster string) error {
 		return c.Faults.Cut(ctx, cluster, fault, planner.Beyond(c.Topology, planner.ClustersWith(c.step.Payload.Targets), cluster))

@@ -36,12 +36,9 @@ type broken struct {
 	stop     func()   // ends the renewal
 }
 
-// breaking starts, renews and mends what a run breaks.
-type breaking struct{ *execution }
-
-// begin notes the clusters before anything is broken there, so that the end of the run mends it in any case, and keeps
+// startFaultRenewal notes the clusters before anything is broken there, so that the end of the run mends it in any case, and keeps
 // the fault renewed.
-func (x breaking) begin(ctx context.Context, clusters []string) {
+func (x *execution) startFaultRenewal(ctx context.Context, clusters []string) {
 	renewing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	group := x.Clock.Group()
 	group.Go(func() error {
@@ -58,7 +55,7 @@ func (x breaking) begin(ctx context.Context, clusters []string) {
 }
 
 // inEach does something in several clusters at once. It notes and returns those where that failed.
-func (x breaking) inEach(ctx context.Context, clusters []string, what string, do func(context.Context, string) error) (failed []string) {
+func (x *execution) inEach(ctx context.Context, clusters []string, what string, do func(context.Context, string) error) (failed []string) {
 	errs := make([]error, len(clusters))
 	group := x.Clock.Group()
 	for i, cluster := range clusters {
@@ -79,8 +76,8 @@ func (x breaking) inEach(ctx context.Context, clusters []string, what string, do
 	return failed
 }
 
-// mend ends everything that is broken. It returns the clusters where that failed; there the faults end by themselves.
-func (x breaking) mend(ctx context.Context) []string {
+// revertFaults ends everything that is broken. It returns the clusters where that failed; there the faults end by themselves.
+func (x *execution) revertFaults(ctx context.Context) []string {
 	x.broken.mu.Lock()
 	clusters, stop := x.broken.clusters, x.broken.stop
 	x.broken.stop = nil
@@ -98,11 +95,11 @@ func (x breaking) mend(ctx context.Context) []string {
 	return left
 }
 
-// mendAfterwards ends what the run left broken, even if the run was aborted.
-func (x breaking) mendAfterwards(ctx context.Context) {
+// revertFaultsOnExit ends what the run left broken, even if the run was aborted.
+func (x *execution) revertFaultsOnExit(ctx context.Context) {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), x.LeaseTTL)
 	defer cancel()
-	x.mend(ctx)
+	x.revertFaults(ctx)
 }
 
 // faultStep breaks something, and leaves it so for a while.
@@ -138,7 +135,7 @@ func (f faultStep) strike(ctx context.Context, seen view) error {
 	}
 	targets := f.step.Payload.Targets
 	clusters := planner.ClustersWith(targets)
-	breaking{f.execution}.begin(ctx, clusters)
+	f.startFaultRenewal(ctx, clusters)
 	f.emit(f.stepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements count from here
 	return f.each(clusters, func(cluster string) error {
 		return f.Faults.Begin(ctx, cluster, f.step.Payload.Fault, in(cluster, targets))
@@ -228,7 +225,7 @@ func (h healStep) perform(ctx context.Context) error {
 		clusters: h.clusters(), deadline: h.timeout(), recheck: guardRecheck,
 		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
 			var missing []string
-			left := breaking{h.execution}.mend(ctx)
+			left := h.revertFaults(ctx)
 			for _, cluster := range left {
 				missing = append(missing, "the injected failure in "+cluster+" to be reverted")
 			}

@@ -54,7 +54,7 @@ func (g gate) awaitHealthyFor(ctx context.Context, interval time.Duration) error
 		last := open.over(now, interval) // if all is well
 		unwell, whole, err := g.askAll(ctx, v, last)
 		if !whole {
-			learnCopies(g.execution, v, false)
+			g.learnCopies(v, false)
 		}
 		missing = append(unwell, reasons(g.excused.without(downReasons(v)))...)
 		switch {
@@ -66,7 +66,7 @@ func (g gate) awaitHealthyFor(ctx context.Context, interval time.Duration) error
 			err = g.database().verifyIdentity(ctx, v)
 			fallthrough
 		default:
-			learnCopies(g.execution, v, whole)
+			g.learnCopies(v, whole)
 			return nil, err
 		}
 		return missing, nil

@@ -28,7 +28,7 @@ func (x *execution) goneSets(v view) []string {
 }
 
 // awaitedSets words the StatefulSets that are gone as things to wait for.
-func awaitedSets(x *execution, v view) []string {
+func (x *execution) awaitedSets(v view) []string {
 	gone := x.goneSets(v)
 	for i := range gone {
 		gone[i] += " to be recreated (another client deleted it)"
@@ -43,7 +43,7 @@ func removes(plan *planner.Plan, cluster string) bool {
 
 // endWithoutSets returns the error that ends a run because a StatefulSet is gone; nil if all are there. A watch may be
 // older than the run's own writes, so a fresh look decides.
-func endWithoutSets(ctx context.Context, x *execution, watched view) error {
+func (x *execution) endWithoutSets(ctx context.Context, watched view) error {
 	if len(x.goneSets(watched)) == 0 {
 		return nil
 	}

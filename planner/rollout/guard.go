@@ -234,7 +234,7 @@ func (g guard) forbids(ctx context.Context, v view, targets []regions.ReplicaID)
 	if !g.plan.Promise.InForce {
 		return nil // nothing was initialised, so nothing is promised
 	}
-	if unseen := append(unseenSets(v), awaitedSets(g.execution, v)...); len(unseen) > 0 {
+	if unseen := append(unseenSets(v), g.awaitedSets(v)...); len(unseen) > 0 {
 		return unseen
 	}
 	if g.policy.recovery {

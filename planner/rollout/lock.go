@@ -151,7 +151,7 @@ func (x *execution) takeLock(ctx context.Context) (func(), error) {
 		_ = leases.renewals.Wait() // failures are noted
 		return x.unlock(ctx, leases.clusters)
 	}
-	err := taking{x}.takeAll(ctx, renewing, leases, clusters)
+	err := x.takeAll(ctx, renewing, leases, clusters)
 	if err == nil {
 		err = x.convene(ctx, slices.Sorted(slices.Values(leases.clusters)))
 	}

@@ -7,16 +7,13 @@ import (
 	"slices"
 )
 
-// taking is a run that has no lock yet.
-type taking struct{ *execution }
-
 // takeAll takes the Lease of every cluster. The first in the order of names is taken alone, so that only one of two
 // runs gets it, and with it the others. The rest are taken at once, so that the Leases of a dead run are waited out
 // together.
 //
 // A run that is alive has most of them. A holder of a single Lease is no run, or will not become one: anybody who may
 // write in one namespace can keep the Lease there for ever. That Lease is left alone.
-func (x taking) takeAll(ctx, renewing context.Context, leases *leaseSet, clusters []string) error {
+func (x *execution) takeAll(ctx, renewing context.Context, leases *leaseSet, clusters []string) error {
 	first := min(1, len(clusters))
 	err := x.take(ctx, renewing, leases, clusters[:first])
 	if err == nil {
@@ -40,7 +37,7 @@ func (x taking) takeAll(ctx, renewing context.Context, leases *leaseSet, cluster
 
 // loneLease returns the cluster whose Lease has a holder that has none of the others; empty if there is no such
 // cluster.
-func (x taking) loneLease(ctx context.Context, denied error, clusters []string) string {
+func (x *execution) loneLease(ctx context.Context, denied error, clusters []string) string {
 	var taken interface{ HeldBy() string }
 	if !errors.As(denied, &taken) || ctx.Err() != nil {
 		return ""

@@ -52,18 +52,18 @@ func (x *execution) observeAll(ctx context.Context, clusters []string) view {
 		if x.Clock.Wait(ctx, shared.ended, clock.Forever) && shared.whole {
 			return shared.seen
 		}
-		return observeAlone(ctx, x, clusters)
+		return x.observeAlone(ctx, clusters)
 	}
 	x.Clock.Wait(ctx, nil, 0) // others that begin at this moment join
 	x.looks.begins(shared)
 	defer close(shared.ended)
-	shared.seen = observeAlone(ctx, x, clusters)
+	shared.seen = x.observeAlone(ctx, clusters)
 	shared.whole = ctx.Err() == nil
 	return shared.seen
 }
 
 // observeAlone reads every cluster through Ports. A cluster that stays silent keeps the first error of its outage.
-func observeAlone(ctx context.Context, x *execution, clusters []string) view {
+func (x *execution) observeAlone(ctx context.Context, clusters []string) view {
 	v := x.Ports.observeAll(ctx, clusters)
 	for _, cluster := range clusters {
 		if err := x.fleet.outages.settle(cluster, v.errs[cluster], x.Now()); err != nil {

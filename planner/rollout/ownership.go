@@ -53,7 +53,7 @@ func (a applyStep) recordOwnership(ctx context.Context) error {
 
 // introduce writes the inventory of the clusters that the run adds to a database, before any other record names them. An empty cluster
 // that others have on record has lost its replicas, and these count as down (regions.Emptied).
-func introduce(ctx context.Context, x *execution) error {
+func (x *execution) introduce(ctx context.Context) error {
 	creates := func(o planner.ObjectChange) bool {
 		return o.Action == planner.ActionCreate && o.Object.Is("StatefulSet")
 	}

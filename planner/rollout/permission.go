@@ -26,7 +26,7 @@ var errNotPermitted = errors.New("the run is waiting for `quorate resume`, an ap
 // rollback only takes back what was allowed, and replicas that do not start by themselves, or are missing, may be
 // mended at any time: only a pause stops these.
 func (g guard) forbidden(v view, targets []regions.ReplicaID) (Awaited, string) {
-	states, rollout := heard(g.execution, v), g.Topology.Spec.Rollout
+	states, rollout := g.heard(v), g.Topology.Spec.Rollout
 	if by := g.paused(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
 	}
@@ -60,14 +60,14 @@ func tooFewApproved(states []regions.ClusterState, region, run string) string {
 
 // heard returns the states with what people said, as far as enough clusters have heard it. Regions that the run leaves
 // alone have no vote.
-func heard(x *execution, v view) []regions.ClusterState {
+func (x *execution) heard(v view) []regions.ClusterState {
 	away := planner.ClustersOf(x.Topology, slices.Concat(x.plan.Without, x.plan.Evacuated()))
 	return regions.VotesOf(x.Topology, away).Hear(v.all())
 }
 
 // paused says who has paused all runs; empty: nobody.
 func (x *execution) paused(v view) string {
-	if p := regions.Paused(heard(x, v)); p != nil {
+	if p := regions.Paused(x.heard(v)); p != nil {
 		return regions.OneLine(p.Reason())
 	}
 	return ""

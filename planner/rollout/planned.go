@@ -81,7 +81,7 @@ func (x *execution) applied(cluster, pool string) {
 func (x *execution) guardSets(ctx context.Context, abort context.CancelCauseFunc) {
 	for {
 		v, changed := x.fleet.look()
-		if err := endWithoutSets(ctx, x, v); err != nil {
+		if err := x.endWithoutSets(ctx, v); err != nil {
 			abort(err)
 			return
 		}

@@ -146,7 +146,7 @@ func (x *execution) run(asked context.Context) error {
 	}
 	defer release()
 	defer x.releaseEvictions(ctx)
-	defer breaking{x}.mendAfterwards(ctx)
+	defer x.revertFaultsOnExit(ctx)
 	wait := x.fleet.follow(ctx, x.Ports, x.clusters())
 	telling := x.Clock.Group()
 	telling.Go(func() error { x.tellHealth(ctx); return nil })
@@ -154,7 +154,7 @@ func (x *execution) run(asked context.Context) error {
 	telling.Go(func() error { x.wakeAtStop(ctx); return nil })
 	defer func() { cancel(); wait(); _ = telling.Wait() }()
 	x.told.starts(ctx)
-	trustRecords{x}.remember(ctx)
+	x.recordTrustedCAs(ctx)
 	err = x.markUnverified(ctx)
 	if err == nil {
 		err = x.execute(ctx)

@@ -16,7 +16,7 @@ type disarmCorruptionStep struct{ stepBase }
 func (s disarmCorruptionStep) perform(ctx context.Context) error {
 	how := s.Profile.Members.Recovery
 	return s.roster().withAlarms().until(ctx, s.timeout(), func(ctx context.Context, seen view, members regions.DatabaseMembers) error {
-		if err := failIfCorrupt(s.stepBase, members); err != nil {
+		if err := s.failIfCorrupt(members); err != nil {
 			return err
 		}
 		if !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return m.Corrupt }) {
@@ -56,7 +56,7 @@ func (s disarmCorruptionStep) verify(ctx context.Context) error {
 }
 
 // failIfCorrupt fails if a current member has a corruption alarm. A new plan has the recovery steps.
-func failIfCorrupt(b stepBase, members regions.DatabaseMembers) error {
+func (b stepBase) failIfCorrupt(members regions.DatabaseMembers) error {
 	at := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Corrupt && !m.Gone })
 	if at < 0 {
 		return nil

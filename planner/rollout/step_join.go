@@ -23,7 +23,7 @@ func (j joinStep) perform(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := failIfCorrupt(j.stepBase, members); err != nil { // the new member could copy its data
+	if err := j.failIfCorrupt(members); err != nil { // the new member could copy its data
 		return err
 	}
 	g, prepare := j.guard(), j.healthy

@@ -49,7 +49,7 @@ func (r replicationStep) perform(ctx context.Context) error {
 	if err := r.intend(r.step.Summary, v); err != nil {
 		return err
 	}
-	learnCopies(r.execution, v, false) // the database has to make more of them now
+	r.learnCopies(v, false) // the database has to make more of them now
 	return r.database().change(ctx, v, r.Profile.Hooks.Replication.Set, strconv.Itoa(r.step.Payload.Voters))
 }
 

@@ -81,25 +81,23 @@ func (c certificatesStep) doubt(ctx context.Context, v view) error {
 	if len(c.certified(v.states[c.step.Cluster])) == 0 {
 		return nil
 	}
-	return trustRecords{c.execution}.change(ctx, c.step.Cluster, func(r *regions.TrustRecord) { r.Unproven = cmp.Or(r.Unproven, c.Run) })
+	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) { r.Unproven = cmp.Or(r.Unproven, c.Run) })
 }
 
 // prove records whom the replicas trust, now that they show what they were given.
 func (c certificatesStep) prove(ctx context.Context, trusted string) error {
-	return trustRecords{c.execution}.change(ctx, c.step.Cluster, func(r *regions.TrustRecord) {
+	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) {
 		*r = regions.TrustRecord{Trusted: trusted}
 	})
 }
 
-// trustRecords changes what the clusters have on record about whom their replicas trust.
-type trustRecords struct{ *execution }
-
-// remember records whom the replicas trust if an earlier version of quorate gave them their certificates. If that fails
+// recordTrustedCAs records whom the replicas trust if an earlier version of quorate gave them their certificates. If that fails
 // in a cluster, the next run does it.
-func (x trustRecords) remember(ctx context.Context) {
+func (x *execution) recordTrustedCAs(ctx context.Context) {
 	for _, cluster := range x.clusters() {
 		if trusted := x.Trusted[cluster]; trusted != "" {
-			if err := x.change(ctx, cluster, func(r *regions.TrustRecord) { r.Trusted = trusted }); err != nil && ctx.Err() == nil {
+			err := x.updateTrustRecord(ctx, cluster, func(r *regions.TrustRecord) { r.Trusted = trusted })
+			if err != nil && ctx.Err() == nil {
 				x.emit(Event{
 					Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("cannot record in %s which CAs its replicas trust; the run "+
 						"continues: %s", cluster, reason(err)),
@@ -109,9 +107,9 @@ func (x trustRecords) remember(ctx context.Context) {
 	}
 }
 
-// change changes that part of a cluster's record. If there is no record yet, it does nothing: the step that makes the
+// updateTrustRecord changes that part of a cluster's record. If there is no record yet, it does nothing: the step that makes the
 // record adds this part.
-func (x trustRecords) change(ctx context.Context, cluster string, edit func(*regions.TrustRecord)) error {
+func (x *execution) updateTrustRecord(ctx context.Context, cluster string, edit func(*regions.TrustRecord)) error {
 	err := x.Records.Update(ctx, cluster, func(r *regions.Record) error {
 		if !r.Exists {
 			return errNoRecord

@@ -14,7 +14,7 @@ import (
 // afterwards. If the run ended in between, with every replica as wanted, the next plan would otherwise find nothing to
 // do.
 func (x *execution) markUnverified(ctx context.Context) error {
-	if err := introduce(ctx, x); err != nil {
+	if err := x.introduce(ctx); err != nil {
 		return err
 	}
 	if !x.owesCheck() {

@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/kustomize/adopt"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -151,7 +150,7 @@ func (a adoptCmd) describe(ctx context.Context, o adoption) (adopt.Result, error
 	}
 	o.options.Unasked = a.session.Unasked(ctx, clusters, result.Files["topology.yaml"])
 	if len(o.into) > 0 {
-		if err := session.FindRoom(ctx, a.session, all); err != nil {
+		if err := a.session.FindRoom(ctx, all); err != nil {
 			return result, err
 		}
 		o.options.Into, o.options.Replicas = all[len(clusters):], sizes

@@ -14,7 +14,6 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/netcheck"
-	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/kustomize/adopt"
 )
 
@@ -74,7 +73,7 @@ func (a adoptCmd) probe(ctx context.Context, o adoption, clusters []adopt.Cluste
 			"clusters (no file or cluster was changed)")), "set --probe-image to a quorate image that all clusters can pull, or pass "+
 			"--skip-probe to skip the check")
 	}
-	return session.ProbeBetween(ctx, a.session, clusters, result.Files[adopt.SpreadFile], o.probe)
+	return a.session.ProbeBetween(ctx, clusters, result.Files[adopt.SpreadFile], o.probe)
 }
 
 // sayTheWay names the commands that follow.

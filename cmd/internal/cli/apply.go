@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
@@ -82,16 +81,16 @@ func (a applyCmd) applyOnce(ctx context.Context, how consent, unchecked, follows
 			if err != nil {
 				return planned{}, err
 			}
-			if err := session.CheckWithout(w, observed); err != nil {
+			if err := w.CheckWithout(observed); err != nil {
 				return planned{}, err
 			}
 			if !how.dryRun {
-				if observed, err = session.Outwait(ctx, a.session, w, observed); err != nil {
+				if observed, err = a.session.Outwait(ctx, w, observed); err != nil {
 					return planned{}, err
 				}
 			}
 			a.session.Showing(w, observed)
-			if way := session.CutOff(a.session, w, observed); way != nil {
+			if way := a.session.CutOff(w, observed); way != nil {
 				return a.goOnBack(ctx, w, *way, how)
 			}
 			plan := planner.Build(w.Input(observed))

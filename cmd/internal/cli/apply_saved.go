@@ -103,11 +103,11 @@ func (a applyCmd) continueSaved(ctx context.Context, file string, saved *planner
 	}
 	w.RunsPrograms = !dry
 	session.SeeLeavers(w)
-	observed, err := session.Settled(ctx, a.session, w)
+	observed, err := a.session.Settled(ctx, w)
 	if err != nil {
 		return planned{}, err
 	}
-	if way := session.CutOff(a.session, w, observed); way != nil {
+	if way := a.session.CutOff(w, observed); way != nil {
 		return a.goOnBack(ctx, w, *way, consent{approved: true, dryRun: dry})
 	}
 	plan, moved := planner.Continue(saved, w.Input(observed))

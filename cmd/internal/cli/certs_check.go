@@ -41,7 +41,7 @@ func (a certsCmd) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := session.WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return err
 	}
 	defer w.CloseTunnels()

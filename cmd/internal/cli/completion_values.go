@@ -161,7 +161,7 @@ func (a completions) runs(t *regions.Topology) []string {
 	if a.session == nil || t.Metadata.Name == "" {
 		return nil
 	}
-	return session.RunsHere(a.session, t.Metadata.Name)
+	return a.session.RunsHere(t.Metadata.Name)
 }
 
 // topology returns the topology as far as the file can be read: a file that is still being written has problems.

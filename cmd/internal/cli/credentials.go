@@ -65,7 +65,7 @@ func (a credentialsCmd) dnsCredentials(ctx context.Context, all bool, revoke str
 	if err != nil {
 		return err
 	}
-	if err := session.WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return err
 	}
 	states := planner.States(observed)

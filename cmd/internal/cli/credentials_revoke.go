@@ -24,7 +24,7 @@ func (a credentialsCmd) revoke(ctx context.Context, w *session.Clusters, cluster
 	if err != nil {
 		return err
 	}
-	if err := session.WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return err
 	}
 	credentials := view.NewCredentials(w.Topology.Metadata.Name)

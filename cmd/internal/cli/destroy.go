@@ -54,12 +54,12 @@ func (a destroyCmd) destroy(ctx context.Context, name string, data bool, how con
 					"keep the data, omit the flag")
 			}
 			if !how.dryRun {
-				if p.observed, err = session.OutwaitDestroy(ctx, w, p.observed); err != nil {
+				if p.observed, err = w.OutwaitDestroy(ctx, p.observed); err != nil {
 					return p, err
 				}
 			}
 			if data {
-				session.FindRetainedVolumes(ctx, w, p.observed)
+				w.FindRetainedVolumes(ctx, p.observed)
 			}
 			w.Aside = true
 			p.w, p.plan = w, session.BuildPrechecked(ctx, w, p.observed, func(in planner.Input) *planner.Plan {
@@ -71,7 +71,7 @@ func (a destroyCmd) destroy(ctx context.Context, name string, data bool, how con
 	if err != nil || !data || how.dryRun {
 		return err
 	}
-	stays, err := session.Forget(ctx, a.session, w)
+	stays, err := a.session.Forget(ctx, w)
 	for _, line := range stays {
 		fmt.Fprintln(a.err, line)
 	}

@@ -49,7 +49,7 @@ func (a recordsCmd) dnsRecords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := session.WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return err
 	}
 	server, err := w.Zone().Server(ctx, planner.Slots(w.Input(observed)), planner.Answering(observed), seedsOf(observed))

@@ -27,7 +27,7 @@ func (a stubCmd) stubParts(ctx context.Context, o stubOptions) (stubParts, error
 	if err != nil {
 		return stubParts{}, err
 	}
-	if err := session.WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return stubParts{}, err
 	}
 	if o.chain && !o.remove {

@@ -45,7 +45,7 @@ func (a drillCmd) revert(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	left, failed := session.Revert(ctx, w, a.dryRun)
+	left, failed := w.Revert(ctx, a.dryRun)
 	for _, cluster := range slices.Sorted(maps.Keys(left)) {
 		fmt.Fprintf(a.err, "Dry run: would delete %s in cluster %s\n", strings.Join(left[cluster], ", "), cluster)
 	}

@@ -40,7 +40,7 @@ func (a drillCmd) recorded(ctx context.Context, show func(view.Terms, []regions.
 	if err != nil {
 		return err
 	}
-	if err := session.WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return err
 	}
 	show(view.Terms{Out: a.out, JSON: a.json(), Style: a.style()}, planner.States(observed))

@@ -159,7 +159,7 @@ func (a drillCmd) run(ctx context.Context, name string, o drillOptions) error {
 				return p, failure.Invalid(err)
 			}
 			found.Audited = audited(p.w, loss, o)
-			wanted, err := session.PrepareDrill(ctx, p.w, drillOf(presets()[name], loss, o), p.observed)
+			wanted, err := p.w.PrepareDrill(ctx, drillOf(presets()[name], loss, o), p.observed)
 			if err != nil {
 				return p, err
 			}

@@ -24,7 +24,7 @@ func (a drillCmd) judge(
 		aims.Lasts = 0
 	}
 	verdict, reasons := drill.Judge(aims, found.Finding)
-	record, note := drillRecord(name, verdict, o, found), drillNote(session.Who(a.session), o, found)
+	record, note := drillRecord(name, verdict, o, found), drillNote(a.session.Who(), o, found)
 	sentence := drill.Sentence(record, note)
 	a.reports.Drill(report.Drill{
 		Sentence: sentence, Drill: name, Run: found.Run, Who: note.Who, Lost: o.lose, Verdict: verdict, Reasons: reasons,
@@ -32,7 +32,7 @@ func (a drillCmd) judge(
 		Writes: found.Writes,
 	})
 	view.Drill(view.Terms{Out: a.out, JSON: a.json(), Style: a.style()}, sentence, verdict, reasons, found.Finding)
-	session.KeepDrill(context.WithoutCancel(ctx), w, record, note)
+	w.KeepDrill(context.WithoutCancel(ctx), record, note)
 	if failed != nil {
 		return failed
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/planner"
 )
 
@@ -38,7 +37,7 @@ func (a finalizeCmd) finalize(ctx context.Context, how consent) error {
 			return planned{}, err
 		}
 		w.Aside = true
-		session.AskDataVersion(ctx, w, observed)
+		w.AskDataVersion(ctx, observed)
 		return planned{w, observed, planner.BuildFinalize(w.Input(observed))}, nil
 	}})
 }

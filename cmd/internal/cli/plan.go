@@ -122,7 +122,7 @@ func (a planCmd) makePlan(ctx context.Context, o planOptions) (*planner.Plan, pl
 	if err != nil {
 		return nil, planner.Input{}, err
 	}
-	if err := session.CheckWithout(w, observed); err != nil {
+	if err := w.CheckWithout(observed); err != nil {
 		return nil, planner.Input{}, err
 	}
 	in := w.Input(observed)

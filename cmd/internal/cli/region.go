@@ -105,7 +105,7 @@ func (a regionCmd) evacuate(ctx context.Context, region string, o evacuateOption
 				return planned{}, err
 			}
 			w.Aside = true
-			session.AskRoom(ctx, w, observed)
+			w.AskRoom(ctx, observed)
 			return planned{w, observed, planner.BuildEvacuate(w.Input(observed), wish)}, nil
 		},
 		check: func(ctx context.Context, p planned) error {

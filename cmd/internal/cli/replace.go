@@ -64,12 +64,12 @@ func (a replaceCmd) planAll(ctx context.Context) (planned, error) {
 		return planned{}, err
 	}
 	w.Aside, w.Given.NewDisks = true, true
-	observed = session.AskMembers(ctx, w, observed)
-	session.AskVolumeRights(ctx, w, w.Names())
-	session.AskStorage(ctx, w, observed)
-	session.AskRoom(ctx, w, observed)
+	observed = w.AskMembers(ctx, observed)
+	w.AskVolumeRights(ctx, w.Names())
+	w.AskStorage(ctx, observed)
+	w.AskRoom(ctx, observed)
 	if all := w.Topology.Replicas(); len(all) > 0 {
-		session.CheckRemoval(ctx, w, observed, all[0].ID) // one member shows whether the command works
+		w.CheckRemoval(ctx, observed, all[0].ID) // one member shows whether the command works
 	}
 	return planned{w, observed, session.BuildPrechecked(ctx, w, observed, planner.BuildReplaceAll)}, nil
 }
@@ -97,9 +97,9 @@ func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost str
 		if declaredLost != "" {
 			w.Given.DeclaredLost = named.Replica
 		}
-		observed = session.AskMembers(ctx, w, observed)
-		session.AskVolumeRights(ctx, w, []string{named.Cluster})
-		session.CheckRemoval(ctx, w, observed, named.Replica)
+		observed = w.AskMembers(ctx, observed)
+		w.AskVolumeRights(ctx, []string{named.Cluster})
+		w.CheckRemoval(ctx, observed, named.Replica)
 		build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, named.Replica) }
 		return planned{w, observed, session.BuildPrechecked(ctx, w, observed, build)}, nil
 	}})

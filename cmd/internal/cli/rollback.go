@@ -132,7 +132,7 @@ func (a *app) adviseWayOut(ctx context.Context, w *session.Clusters, stopped err
 		return stopped
 	}
 	observed, err := w.Observe(ctx, false)
-	if err != nil || session.WayOut(ctx, a.session, w, observed) == nil {
+	if err != nil || a.session.WayOut(ctx, w, observed) == nil {
 		return stopped
 	}
 	return failure.Advise(stopped, nextStep(stopped)+". To revert the change instead, run `quorate rollback`")
@@ -140,7 +140,7 @@ func (a *app) adviseWayOut(ctx context.Context, w *session.Clusters, stopped err
 
 // noteWayOut does the same in a new plan.
 func (a *app) noteWayOut(ctx context.Context, w *session.Clusters, observed []planner.Observation, plan *planner.Plan) {
-	if out := session.WayOut(ctx, a.session, w, observed); out != nil {
+	if out := a.session.WayOut(ctx, w, observed); out != nil {
 		plan.Notes = append(plan.Notes, "run "+regions.InLine(out.Failed)+" failed; to revert its changes, run `quorate rollback`")
 	}
 }
@@ -172,7 +172,7 @@ func needsAPerson(plan *planner.Plan) error {
 
 // wayBack returns the plan that does so.
 func (a *app) wayBack(ctx context.Context, w *session.Clusters, way regions.WayBack) (planned, error) {
-	back, observed, err := session.BackTo(ctx, a.session, w, way)
+	back, observed, err := a.session.BackTo(ctx, w, way)
 	if err != nil {
 		return planned{}, err
 	}

@@ -116,9 +116,9 @@ func (o sqlOptions) place(w *session.Clusters) (regions.ReplicaID, error) {
 
 func (o sqlOptions) seat(ctx context.Context, w *session.Clusters, named regions.ReplicaID) (session.Seat, error) {
 	if o.names {
-		return session.SeatOf(ctx, w, named)
+		return w.SeatOf(ctx, named)
 	}
-	return session.FindSeat(ctx, w, o.cluster)
+	return w.FindSeat(ctx, o.cluster)
 }
 
 // arguments returns what the client gets after its own arguments.

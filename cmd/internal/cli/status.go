@@ -48,9 +48,9 @@ func (a statusCmd) status(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wrong := session.WrongClusters(w, slices.Clone(observed)) // a wrong one in an evacuated region stays as it was seen
+	wrong := w.WrongClusters(slices.Clone(observed)) // a wrong one in an evacuated region stays as it was seen
 	status := a.seen(ctx, w, observed, wrong)
-	status.WayOut = session.WayOut(ctx, a.session, w, observed)
+	status.WayOut = a.session.WayOut(ctx, w, observed)
 	nameErr := a.nameStatus(ctx, w, observed, status)
 	if a.json() {
 		if err := status.JSON(a.out); err != nil {
@@ -69,11 +69,11 @@ func (a statusCmd) status(ctx context.Context) error {
 // seen collects what was seen. wrong is the error of clusters that are not the ones on record.
 func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []planner.Observation, wrong error) *view.Status {
 	full := make(chan *fullness.Report, 1)
-	go func(observed []planner.Observation) { full <- session.AskFullness(ctx, w, observed) }(observed)
+	go func(observed []planner.Observation) { full <- w.AskFullness(ctx, observed) }(observed)
 	if in := w.Input(observed); planner.AsksMembers(in) || planner.ChecksCorruption(in) {
-		observed = session.AskMembers(ctx, w, observed)
+		observed = w.AskMembers(ctx, observed)
 	}
-	status := view.NewStatus(w.Topology, observed, a.now(), session.Rules(ctx, w, observed)...)
+	status := view.NewStatus(w.Topology, observed, a.now(), w.Rules(ctx, observed)...)
 	if wrong != nil {
 		status.Wrong = wrong.Error()
 	}
@@ -81,12 +81,12 @@ func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []pla
 	if file := a.settings.GetString("file"); filepath.Base(file) != defaultTopology {
 		status.File = file
 	}
-	unwell, asked := session.Unwell(ctx, w, observed)
+	unwell, asked := w.Unwell(ctx, observed)
 	status.Unwell, status.Unasked = unwell, !asked
 	status.Corruption = planner.FindCorruption(w.Input(observed))
 	status.CompareVolumes(w.Desired)
 	status.Fullness = <-full
-	status.Died = func(run string) bool { return session.Died(a.session, w.Topology.Metadata.Name, run) }
+	status.Died = func(run string) bool { return a.session.Died(w.Topology.Metadata.Name, run) }
 	return status
 }
 

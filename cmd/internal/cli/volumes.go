@@ -84,12 +84,12 @@ func (a volumesCmd) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := session.WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return err
 	}
-	session.FindRetainedVolumes(ctx, w, observed)
+	w.FindRetainedVolumes(ctx, observed)
 	volumes := view.NewVolumes(w.Topology.Metadata.Name, observed)
-	for _, removed := range session.ReadRemovedClusters(ctx, a.session, w, observed) {
+	for _, removed := range a.session.ReadRemovedClusters(ctx, w, observed) {
 		volumes.AddRemoved(removed.Cluster, removed.Disks, removed.Unchecked)
 	}
 	if a.json() {
@@ -118,7 +118,7 @@ func (a volumesCmd) delete(ctx context.Context, names []string, how consent) err
 		if err != nil {
 			return planned{}, err
 		}
-		session.FindRetainedVolumes(ctx, w, observed)
+		w.FindRetainedVolumes(ctx, observed)
 		w.Aside = true
 		build := func(in planner.Input) *planner.Plan { return planner.BuildDiscard(in, names) }
 		return planned{w, observed, session.BuildPrechecked(ctx, w, observed, build)}, nil
@@ -137,7 +137,7 @@ func (a volumesCmd) complete(cmd *cobra.Command, given []string, start string) (
 	w, observed, _ := a.session.Look(cmd.Context(), false, func(w *session.Clusters) { w.Patience = completionPatience })
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionPatience)
 	defer cancel()
-	session.FindRetainedVolumes(ctx, w, observed)
+	w.FindRetainedVolumes(ctx, observed)
 	for _, state := range planner.States(observed) {
 		for _, disk := range regions.Aside(state) {
 			name := disk.Name()

@@ -52,7 +52,7 @@ func (a statusCmd) lookAndShow(ctx context.Context, w *session.Clusters, watchin
 	if err != nil {
 		return err
 	}
-	status := a.seen(ctx, w, observed, session.WrongClusters(w, slices.Clone(observed)))
+	status := a.seen(ctx, w, observed, w.WrongClusters(slices.Clone(observed)))
 	if err := a.nameStatus(ctx, w, observed, status); err != nil {
 		return err
 	}

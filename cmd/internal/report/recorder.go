@@ -24,7 +24,7 @@ type Recorder struct {
 func New(command, version string, now func() time.Time) *Recorder {
 	return &Recorder{now: now, report: Report{
 		FormatVersion: FormatVersion, Type: "report", Command: command, Version: version, Began: now().UTC(), Parts: []*Part{},
-		author: session.Who(&session.Session{Env: os.Getenv}),
+		author: (&session.Session{Env: os.Getenv}).Who(),
 	}}
 }
 

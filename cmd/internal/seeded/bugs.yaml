@@ -173,6 +173,6 @@
   tests: [planner/fleet]
 - bug: looking at a topology starts the program that it names
   file: cmd/internal/session/backup.go
-  was: "\tcase len(command) > 0 && !q.w.RunsPrograms:"
-  is: "\tcase len(command) > 0 && q.w.Given.ReadOnly:"
+  was: "\tcase len(command) > 0 && !w.RunsPrograms:"
+  is: "\tcase len(command) > 0 && w.Given.ReadOnly:"
   tests: [cmd/internal/session]

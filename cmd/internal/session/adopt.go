@@ -24,7 +24,7 @@ import (
 // FindExisting reads which objects the clusters' namespaces contain, in all clusters at once. An error names every cluster
 // that gave no answer.
 func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) error {
-	return askEach(s, clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
+	return s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
 		there, err := opened.Existing(ctx, c.Namespace)
 		c.Objects, c.Pods, c.NodeZones, c.Domain = there.Objects, there.Pods, there.Zones, clusterDomain(ctx, opened)
 		if err != nil {
@@ -39,7 +39,7 @@ func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) er
 }
 
 // openAll connects to clusters that no topology names yet.
-func openAll(s *Session, clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
+func (s *Session) openAll(clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
 	contexts := map[string]string{}
 	for _, c := range clusters {
 		contexts[c.Name] = c.Context
@@ -52,8 +52,8 @@ func openAll(s *Session, clusters []adopt.Cluster) (map[string]*kube.Cluster, er
 }
 
 // askEach asks all of them at once, and reports their errors together.
-func askEach(s *Session, clusters []adopt.Cluster, ask func(*adopt.Cluster, *kube.Cluster) error) error {
-	opened, err := openAll(s, clusters)
+func (s *Session) askEach(clusters []adopt.Cluster, ask func(*adopt.Cluster, *kube.Cluster) error) error {
+	opened, err := s.openAll(clusters)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topolog
 		return ""
 	}
 	id := readyReplica(clusters[0], t.Pools(t.OrderedClusters()[0])[0])
-	opened, err := openAll(s, clusters[:1])
+	opened, err := s.openAll(clusters[:1])
 	if err != nil {
 		return ""
 	}

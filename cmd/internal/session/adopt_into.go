@@ -17,9 +17,9 @@ import (
 )
 
 // FindRoom reads what the clusters offer to a database that is to spread over them, and refuses those whose pods have the same addresses.
-func FindRoom(ctx context.Context, s *Session, clusters []adopt.Cluster) error {
+func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error {
 	classes := adopt.ReferencedClasses(clusters)
-	err := askEach(s, clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
+	err := s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
 		if c.HasClass, err = lookUpClasses(ctx, opened, classes); err != nil {
 			return err
 		}
@@ -38,7 +38,7 @@ func FindRoom(ctx context.Context, s *Session, clusters []adopt.Cluster) error {
 			fmt.Fprintf(s.Narration, "warning: no permission to list nodes in %s, so its pod CIDR was not checked for overlaps\n", c.Name)
 		}
 	}
-	return judgeNetwork(s, sites, "pod-addresses")
+	return s.judgeNetwork(sites, "pod-addresses")
 }
 
 // lookUpClasses returns which of the classes exist in a cluster. It omits those that these credentials may not read.
@@ -58,12 +58,12 @@ func lookUpClasses(ctx context.Context, c *kube.Cluster, classes []adopt.ClassRe
 
 // ProbeBetween starts a pod in every cluster of a topology that is not written yet, lets each connect to the others at the database's
 // ports, and removes them again.
-func ProbeBetween(ctx context.Context, s *Session, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
+func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
 	t, problems := regions.Parse(topology, adopt.SpreadFile)
 	if errs := problems.Errors(); len(errs) > 0 {
 		return errs
 	}
-	opened, err := openAll(s, clusters)
+	opened, err := s.openAll(clusters)
 	if err != nil {
 		return err
 	}
@@ -84,11 +84,11 @@ func ProbeBetween(ctx context.Context, s *Session, clusters []adopt.Cluster, top
 	if err := network.Check(ctx, o, observed, sites); err != nil {
 		return err
 	}
-	return judgeNetwork(s, sites, "network")
+	return s.judgeNetwork(sites, "network")
 }
 
 // judgeNetwork refuses what failed, and tells the other findings of one check.
-func judgeNetwork(s *Session, sites []preflight.Site, check string) error {
+func (s *Session) judgeNetwork(sites []preflight.Site, check string) error {
 	found := preflight.JudgeNetwork(sites)
 	if preflight.Worst(found) == preflight.Failed {
 		return failure.Advise(failure.Unsafe(errors.New(failures("the network check failed (nothing was written or changed). Pods in "+

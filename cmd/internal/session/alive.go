@@ -58,8 +58,8 @@ func forgetDead(dir string, since time.Time) error {
 	return err
 }
 
-// died tells whether a run that began on this machine is known to have ended, in whatever way.
-func (s *Session) died(deployment, run string) bool {
+// Died tells whether a run that began on this machine is known to have ended, in whatever way.
+func (s *Session) Died(deployment, run string) bool {
 	state, err := s.journals()
 	if err != nil || run != filepath.Base(run) { // the name is from a Lease, which others can write
 		return false
@@ -69,12 +69,9 @@ func (s *Session) died(deployment, run string) bool {
 	return err == nil && len(machine) > 0 && string(machine) == s.machine() && unlocked(file)
 }
 
-// Died tells whether a run that began on this machine is known to have ended, although its lock has not yet.
-func Died(s *Session, deployment, run string) bool { return s.died(deployment, run) }
-
 // ended returns a function that tells whether a run has ended, as far as this machine or most clusters know.
-func ended(s *Session, t *regions.Topology, observed []planner.Observation) func(run string) bool {
-	return func(run string) bool { return s.died(t.Metadata.Name, run) || over(t, observed, run) }
+func (s *Session) ended(t *regions.Topology, observed []planner.Observation) func(run string) bool {
+	return func(run string) bool { return s.Died(t.Metadata.Name, run) || over(t, observed, run) }
 }
 
 // over tells whether most clusters know that a run has ended, wherever it ran: they have it on record, and it no longer has

@@ -45,24 +45,24 @@ func TestDiedHere(t *testing.T) {
 	if _, err := io.ReadFull(stdout, make([]byte, len("alive"))); err != nil {
 		t.Fatal(err)
 	}
-	if s.died("bank", "one") || s.died("bank", "two") {
+	if s.Died("bank", "one") || s.Died("bank", "two") {
 		t.Error("a run that is alive, or of another machine, counts as dead")
 	}
 	if err := run.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_ = run.Wait() // killed
-	if !s.died("bank", "one") {
+	if !s.Died("bank", "one") {
 		t.Error("a run whose process was killed does not count as dead")
 	}
-	if s.died("bank", "../bank/one") {
+	if s.Died("bank", "../bank/one") {
 		t.Error("a holder's name led to a file elsewhere")
 	}
 	elsewhere := filepath.Join(dir, "elsewhere"+aliveSuffix)
 	if err := os.WriteFile(elsewhere, []byte("another machine\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if s.died("bank", "elsewhere") {
+	if s.Died("bank", "elsewhere") {
 		t.Error("a run of another machine counts as dead")
 	}
 	ends := func(run string) {
@@ -75,7 +75,7 @@ func TestDiedHere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if ends("next"); !s.died("bank", "next") {
+	if ends("next"); !s.Died("bank", "next") {
 		t.Error("a run that has ended does not count as ended, though it may have left a Lease in a silent region")
 	}
 	s.Now = func() time.Time { return time.Now().Add(aliveKept + time.Minute) }

@@ -22,69 +22,66 @@ const backupPatience = time.Minute
 
 var errNobodyUp = errors.New("no ready replica is available to query")
 
-// questions are asked before an update: of the database, and of the topology's own command. They change nothing.
-type questions struct{ w *Clusters }
-
 // askDataVersion asks the database for the version of its data, if the plan would run another release.
-func (q questions) askDataVersion(ctx context.Context, observed []planner.Observation) {
-	q.w.Given.DataVersion = ""
-	if hook := planner.DowngradeAsks(q.w.Input(observed)); hook != nil && !q.w.Given.ReadOnly {
-		q.readDataVersion(ctx, observed, *hook)
+func (w *Clusters) askDataVersion(ctx context.Context, observed []planner.Observation) {
+	w.Given.DataVersion = ""
+	if hook := planner.DowngradeAsks(w.Input(observed)); hook != nil && !w.Given.ReadOnly {
+		w.readDataVersion(ctx, observed, *hook)
 	}
 }
 
 // AskDataVersion asks the database for the version of its data, whatever is planned.
-func AskDataVersion(ctx context.Context, w *Clusters, observed []planner.Observation) {
+func (w *Clusters) AskDataVersion(ctx context.Context, observed []planner.Observation) {
 	if how := w.Input(observed).Commands().Upgrade.Finalization; how != nil {
-		questions{w}.readDataVersion(ctx, observed, how.Version)
+		w.readDataVersion(ctx, observed, how.Version)
 	}
 }
 
-func (q questions) readDataVersion(ctx context.Context, observed []planner.Observation, hook kustomize.Hook) {
-	stdout, err := q.askAnyReplica(ctx, observed, hook)
+func (w *Clusters) readDataVersion(ctx context.Context, observed []planner.Observation, hook kustomize.Hook) {
+	stdout, err := w.askAnyReplica(ctx, observed, hook)
 	if err == nil {
-		q.w.Given.DataVersion, err = hook.Extract(stdout)
+		w.Given.DataVersion, err = hook.Extract(stdout)
 	}
 	if err != nil {
-		q.w.Log.DebugContext(ctx, "could not query the database's data version", "err", err)
+		w.Log.DebugContext(ctx, "could not query the database's data version", "err", err)
 	}
 }
 
 // askBackup finds out when the latest backup ended, if rollout.requireBackup demands one for this plan.
-func (q questions) askBackup(ctx context.Context, observed []planner.Observation) {
-	q.w.Given.Backup = planner.Backup{Waived: q.w.TakesBack != ""}
-	if planner.NeedsBackup(q.w.Input(observed)) {
-		q.findBackup(ctx, observed)
+func (w *Clusters) askBackup(ctx context.Context, observed []planner.Observation) {
+	w.Given.Backup = planner.Backup{Waived: w.TakesBack != ""}
+	if planner.NeedsBackup(w.Input(observed)) {
+		w.findBackup(ctx, observed)
 	}
 }
 
 // askBackupForDrill does so for a drill, which needs a backup even if the topology changes nothing.
-func askBackupForDrill(ctx context.Context, w *Clusters, observed []planner.Observation) {
+func (w *Clusters) askBackupForDrill(ctx context.Context, observed []planner.Observation) {
 	if w.Topology.Spec.Rollout.RequireBackupDuration() > 0 {
-		questions{w}.findBackup(ctx, observed)
+		w.findBackup(ctx, observed)
 	}
 }
 
-func (q questions) findBackup(ctx context.Context, observed []planner.Observation) {
+func (w *Clusters) findBackup(ctx context.Context, observed []planner.Observation) {
 	var err error
-	switch command := q.w.Topology.Spec.Rollout.BackupCommand; {
-	case len(command) > 0 && !q.w.RunsPrograms:
-		q.w.Given.Backup.Unasked = command
+	switch command := w.Topology.Spec.Rollout.BackupCommand; {
+	case len(command) > 0 && !w.RunsPrograms:
+		w.Given.Backup.Unasked = command
 		return
 	case len(command) > 0:
-		q.w.Given.Backup.Ended, err = q.runBackupCommand(ctx, command)
-	case q.w.Given.ReadOnly:
+		w.Given.Backup.Ended, err = w.runBackupCommand(ctx, command)
+	case w.Given.ReadOnly:
 		return
 	default:
-		q.w.Given.Backup.Ended, err = q.askLatestBackup(ctx, observed)
-		if mayNotAsk(err) && !q.w.RunsPrograms { // those who only look may have fewer rights than those who run the plan
-			q.w.Given.Backup.Forbidden = true
+		w.Given.Backup.Ended, err = w.askLatestBackup(ctx, observed)
+		if mayNotAsk(err) && !w.RunsPrograms { // those who only look may have fewer rights than those who run the plan
+			w.Given.Backup.Forbidden = true
 			return
 		}
 	}
-	q.w.Given.Backup.Asked = true
+	w.Given.Backup.Asked = true
 	if err != nil {
-		q.w.Given.Backup.Problem = err.Error()
+		w.Given.Backup.Problem = err.Error()
 	}
 }
 
@@ -97,13 +94,13 @@ func mayNotAsk(err error) bool {
 }
 
 // askLatestBackup asks the database when its latest backup ended. The time is zero if it has none.
-func (q questions) askLatestBackup(ctx context.Context, observed []planner.Observation) (time.Time, error) {
-	hook := q.w.Input(observed).Commands().Hooks.Backup
+func (w *Clusters) askLatestBackup(ctx context.Context, observed []planner.Observation) (time.Time, error) {
+	hook := w.Input(observed).Commands().Hooks.Backup
 	if hook == nil {
 		return time.Time{}, errors.New("the database profile has no command to find the latest backup. Set rollout.backupCommand in the " +
 			"topology")
 	}
-	stdout, err := q.askAnyReplica(ctx, observed, *hook)
+	stdout, err := w.askAnyReplica(ctx, observed, *hook)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("cannot query the database: %w", err)
 	}
@@ -111,10 +108,10 @@ func (q questions) askLatestBackup(ctx context.Context, observed []planner.Obser
 }
 
 // runBackupCommand runs the topology's own command, in the directory of the topology file. The last line that it prints counts.
-func (q questions) runBackupCommand(ctx context.Context, argv []string) (time.Time, error) {
+func (w *Clusters) runBackupCommand(ctx context.Context, argv []string) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupPatience)
 	defer cancel()
-	cmd := programs.Command(ctx, filepath.Dir(q.w.File), secretVariables(q.w.Topology), argv...)
+	cmd := programs.Command(ctx, filepath.Dir(w.File), secretVariables(w.Topology), argv...)
 	var stdout, stderr programs.Ending
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
@@ -133,7 +130,7 @@ func (q questions) runBackupCommand(ctx context.Context, argv []string) (time.Ti
 
 // askAnyReplica runs a command that changes nothing in the first replica that is up and answers. A database without a
 // quorum answers nowhere, so there is a time limit for all clusters together.
-func (q questions) askAnyReplica(ctx context.Context, observed []planner.Observation, hook kustomize.Hook) (string, error) {
+func (w *Clusters) askAnyReplica(ctx context.Context, observed []planner.Observation, hook kustomize.Hook) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*askingPatience)
 	defer cancel()
 	err := errNobodyUp
@@ -143,7 +140,7 @@ func (q questions) askAnyReplica(ctx context.Context, observed []planner.Observa
 			continue
 		}
 		var stdout string
-		if stdout, err = q.w.askDatabase(ctx, state, state.Pods[up].ID, hook); err == nil {
+		if stdout, err = w.askDatabase(ctx, state, state.Pods[up].ID, hook); err == nil {
 			return stdout, nil
 		}
 	}

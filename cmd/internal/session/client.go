@@ -25,7 +25,7 @@ type Seat struct {
 
 // FindSeat returns a ready replica: the one of the cluster that answers first, which is mostly the nearest one. If these
 // credentials may not look at pods, it returns one that nobody has looked at. Only the named cluster is asked, if there is a name.
-func FindSeat(ctx context.Context, w *Clusters, cluster string) (Seat, error) {
+func (w *Clusters) FindSeat(ctx context.Context, cluster string) (Seat, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
@@ -67,7 +67,7 @@ func FindSeat(ctx context.Context, w *Clusters, cluster string) (Seat, error) {
 }
 
 // SeatOf returns one replica, whether it is ready or not.
-func SeatOf(ctx context.Context, w *Clusters, id regions.ReplicaID) (Seat, error) {
+func (w *Clusters) SeatOf(ctx context.Context, id regions.ReplicaID) (Seat, error) {
 	c, scope := w.at(id.Cluster)
 	pod, _, err := c.ReadPod(ctx, scope.Namespace, id.Pod())
 	switch {
@@ -104,7 +104,7 @@ func (w *Clusters) seatIn(ctx context.Context, name string) (Seat, error) {
 // Work runs the database's client in a replica's container, and returns its exit code.
 func (w *Clusters) Work(ctx context.Context, seat Seat, streams kube.Streams, words ...string) (int, error) {
 	c, scope := w.at(seat.ID.Cluster)
-	argv := seat.Profile.Client.Command(hostNow(ctx, w, seat.ID), seat.Profile.SeedPort, words...)
+	argv := seat.Profile.Client.Command(w.hostNow(ctx, seat.ID), seat.Profile.SeedPort, words...)
 	request := kube.ExecRequest{Namespace: scope.Namespace, Pod: seat.ID.Pod(), Container: scope.Container, Argv: argv}
 	if w.Topology.Spec.Base != "" {
 		request.Argv = unshadowedClient(ctx, c.Exec, seat.Profile, planner.Host(w.Topology, seat.ID), request)

@@ -94,13 +94,13 @@ func (s *Session) connect(d *Deployment) (*Clusters, error) {
 	w := &Clusters{Deployment: d, ByName: clusters, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration, Given: s.Given}
 	w.Aside = s.Given.LoseDisk != regions.ReplicaID{} // the run is about that alone
 	w.scopeNameServer()
-	w.leavers.reach = func(l regions.Leaver) error { return reachLeaver(w, l.Cluster, s.Kubeconfig, options) }
+	w.leavers.reach = func(l regions.Leaver) error { return w.reachLeaver(l.Cluster, s.Kubeconfig, options) }
 	return w, nil
 }
 
 // reachLeaver makes the client of a leaving cluster. Its context may be gone with it, and then the cluster counts as silent.
-func reachLeaver(w *Clusters, c regions.Cluster, kubeconfig string, options kube.Options) error {
-	w.Scopes[c.Name] = scopeOfLeaver(w, c)
+func (w *Clusters) reachLeaver(c regions.Cluster, kubeconfig string, options kube.Options) error {
+	w.Scopes[c.Name] = w.scopeOfLeaver(c)
 	opened, err := kube.Open(kubeconfig, map[string]string{c.Name: c.Context}, options)
 	if w.ByName[c.Name] = opened[c.Name]; err == nil {
 		return nil

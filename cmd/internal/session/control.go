@@ -78,8 +78,8 @@ func (s *Session) tell(
 ) (heard []string, err error) {
 	w, observed, err := s.Look(ctx, false)
 	if err == nil {
-		observed = withoutEmpty(w, observed)
-		err = WrongClusters(w, observed)
+		observed = w.withoutEmpty(observed)
+		err = w.WrongClusters(observed)
 	}
 	if err != nil {
 		return nil, err

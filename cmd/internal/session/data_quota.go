@@ -9,10 +9,10 @@ import (
 )
 
 // askSpace finds out how large the data of the members is, if the database has a limit for it. All clusters are asked at once.
-func (q questions) askSpace(ctx context.Context, observed []planner.Observation) {
-	q.w.Given.Space = nil
-	how := planner.SpaceAsks(q.w.Input(observed))
-	if how == nil || q.w.Given.ReadOnly {
+func (w *Clusters) askSpace(ctx context.Context, observed []planner.Observation) {
+	w.Given.Space = nil
+	how := planner.SpaceAsks(w.Input(observed))
+	if how == nil || w.Given.ReadOnly {
 		return
 	}
 	states := planner.States(observed)
@@ -20,15 +20,15 @@ func (q questions) askSpace(ctx context.Context, observed []planner.Observation)
 	var group sync.WaitGroup
 	for i, state := range states {
 		group.Go(func() {
-			err := askFigures(ctx, q.w, state, how.Show, func(stdout string) (err error) {
+			err := w.askFigures(ctx, state, how.Show, func(stdout string) (err error) {
 				said[i], err = answers.ReadSpace(*how, stdout)
 				return err
 			})
 			if err != nil {
-				q.w.Log.DebugContext(ctx, "could not query the database size", "cluster", state.Cluster, "err", err)
+				w.Log.DebugContext(ctx, "could not query the database size", "cluster", state.Cluster, "err", err)
 			}
 		})
 	}
 	group.Wait()
-	q.w.Given.Space = answers.AgreedSpace(said)
+	w.Given.Space = answers.AgreedSpace(said)
 }

@@ -26,7 +26,7 @@ type Drilled struct {
 func (w *Clusters) Database() drills.Database {
 	return drills.Database{
 		Topology: w.Topology, Profile: w.Profile, Exec: PodsPort{w}.Exec, Secrets: secretVariables(w.Topology), Narration: w.Narration,
-		HostNow: func(ctx context.Context, id regions.ReplicaID) string { return hostNow(ctx, w, id) },
+		HostNow: func(ctx context.Context, id regions.ReplicaID) string { return w.hostNow(ctx, id) },
 	}
 }
 
@@ -104,7 +104,7 @@ func (t *timed) step(e rollout.Event) planner.Traits {
 }
 
 // KeepDrill writes a drill into the record of every cluster. It is no failure if one does not take it: the others have it.
-func KeepDrill(ctx context.Context, w *Clusters, d regions.DrillRecord, n regions.DrillNote) {
+func (w *Clusters) KeepDrill(ctx context.Context, d regions.DrillRecord, n regions.DrillNote) {
 	for _, cluster := range w.Names() {
 		err := recordsPort{w}.Update(ctx, cluster, func(r *regions.Record) error {
 			r.Drills, r.DrillNotes = regions.WithDrill(r.Drills, d), regions.WithDrillNote(r.DrillNotes, n)

@@ -74,18 +74,18 @@ func isolation(fault planner.Fault, beyond []string) kube.Isolation {
 
 // PrepareDrill finds out what decides whether a drill may begin: the latest backup, the room on the disks that stay, and
 // what network policies let through.
-func PrepareDrill(ctx context.Context, w *Clusters, d planner.Drill, observed []planner.Observation) (planner.Drill, error) {
-	askBackupForDrill(ctx, w, observed)
+func (w *Clusters) PrepareDrill(ctx context.Context, d planner.Drill, observed []planner.Observation) (planner.Drill, error) {
+	w.askBackupForDrill(ctx, observed)
 	if d.TakesAway() {
-		AskRoom(ctx, w, observed)
+		w.AskRoom(ctx, observed)
 	}
 	var err error
-	d.Openings, err = openings(ctx, w, d, observed)
+	d.Openings, err = w.openings(ctx, d, observed)
 	return d, err
 }
 
 // openings finds the policies that would let replicas through where a drill cuts them off, in every cluster that answers.
-func openings(ctx context.Context, w *Clusters, d planner.Drill, observed []planner.Observation) (map[string]planner.Opening, error) {
+func (w *Clusters) openings(ctx context.Context, d planner.Drill, observed []planner.Observation) (map[string]planner.Opening, error) {
 	if !d.Fault.Cuts() {
 		return nil, nil
 	}
@@ -122,7 +122,7 @@ func (p faultsPort) End(ctx context.Context, cluster string) error {
 
 // Revert ends everything that a drill has broken, in all clusters at once. It returns the clusters where that failed, each
 // with the reason. A dry run ends nothing, and returns the objects that are left of a drill, by cluster.
-func Revert(ctx context.Context, w *Clusters, dry bool) (left map[string][]string, failed map[string]error) {
+func (w *Clusters) Revert(ctx context.Context, dry bool) (left map[string][]string, failed map[string]error) {
 	left, failed = map[string][]string{}, map[string]error{}
 	var mu sync.Mutex
 	var group sync.WaitGroup

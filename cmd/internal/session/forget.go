@@ -20,10 +20,10 @@ const goneWithin = 30 * time.Second
 // Forget deletes what is left after the last run of a deployment whose data is gone: the locks, the certificate authority,
 // and its namespaces, if quorate made them and nothing else is in them. It returns what stays, with the reason. If that run
 // was killed, Forget waits until its locks expire.
-func Forget(ctx context.Context, s *Session, w *Clusters) (stays []string, err error) {
+func (s *Session) Forget(ctx context.Context, w *Clusters) (stays []string, err error) {
 	said := &notices{out: w.Narration}
 	defer said.after(fmt.Sprintf("waiting up to %s for the namespaces to become empty", goneWithin))()
-	f := forgetting{w, leaseTerms{ttl: leaseTTL, died: func(run string) bool { return s.died(w.Topology.Metadata.Name, run) }}, said}
+	f := forgetting{w, leaseTerms{ttl: leaseTTL, died: func(run string) bool { return s.Died(w.Topology.Metadata.Name, run) }}, said}
 	told := make([][]string, len(w.Names()))
 	errs := make([]error, len(w.Names()))
 	var group sync.WaitGroup
@@ -68,7 +68,7 @@ func (f forgetting) in(ctx context.Context, cluster string) (stays []string, err
 		}
 		namespaces, deleted = append(namespaces, ca), append(deleted, key)
 	}
-	if err := awaitDeleted(ctx, w, cluster, deleted...); err != nil {
+	if err := w.awaitDeleted(ctx, cluster, deleted...); err != nil {
 		return nil, err
 	}
 	told := make([]string, len(namespaces))
@@ -77,7 +77,7 @@ func (f forgetting) in(ctx context.Context, cluster string) (stays []string, err
 	for i, name := range namespaces {
 		group.Go(func() {
 			if told[i], errs[i] = leaveNamespace(ctx, c, name); errs[i] == nil {
-				errs[i] = awaitDeleted(ctx, w, cluster, namespaceRef(name))
+				errs[i] = w.awaitDeleted(ctx, cluster, namespaceRef(name))
 			}
 		})
 	}

@@ -35,7 +35,7 @@ type kubeletAnswer struct {
 }
 
 // AskFullness asks the database in every cluster, and the kubelets where that is allowed, how full the disks are. All are asked at once.
-func AskFullness(ctx context.Context, w *Clusters, observed []planner.Observation) *fullness.Report {
+func (w *Clusters) AskFullness(ctx context.Context, observed []planner.Observation) *fullness.Report {
 	states, hooks := planner.States(observed), w.Input(observed).Commands().Hooks
 	if !regions.HoldsData(w.Topology, states) {
 		return nil
@@ -44,9 +44,9 @@ func AskFullness(ctx context.Context, w *Clusters, observed []planner.Observatio
 	var group sync.WaitGroup
 	for i, state := range states {
 		heard[i].State = state
-		group.Go(func() { heard[i].Nodes = askKubelets(ctx, w, state) })
+		group.Go(func() { heard[i].Nodes = w.askKubelets(ctx, state) })
 		group.Go(func() {
-			if err := askSizes(ctx, w, hooks, &heard[i]); err != nil {
+			if err := w.askSizes(ctx, hooks, &heard[i]); err != nil {
 				heard[i].DatabaseProblem = err.Error()
 			}
 		})
@@ -62,16 +62,16 @@ func AskFullness(ctx context.Context, w *Clusters, observed []planner.Observatio
 }
 
 // askSizes asks a replica of one cluster for the figures that the database has.
-func askSizes(ctx context.Context, w *Clusters, hooks kustomize.Hooks, into *fullness.Heard) error {
+func (w *Clusters) askSizes(ctx context.Context, hooks kustomize.Hooks, into *fullness.Heard) error {
 	var disksErr, membersErr error
 	if how := hooks.Stores; how != nil {
-		disksErr = askFigures(ctx, w, into.State, how.Show, func(stdout string) (err error) {
+		disksErr = w.askFigures(ctx, into.State, how.Show, func(stdout string) (err error) {
 			into.Disks, err = answers.ReadDisks(*how, stdout)
 			return err
 		})
 	}
 	if how := hooks.Space; how != nil {
-		membersErr = askFigures(ctx, w, into.State, how.Show, func(stdout string) (err error) {
+		membersErr = w.askFigures(ctx, into.State, how.Show, func(stdout string) (err error) {
 			into.Members, err = answers.ReadSpace(*how, stdout)
 			return err
 		})
@@ -81,7 +81,7 @@ func askSizes(ctx context.Context, w *Clusters, hooks kustomize.Hooks, into *ful
 
 // askFigures reads what a command prints, even if it fails: it may have left out only members that are down. The error is the same in
 // all clusters that have the same trouble.
-func askFigures(ctx context.Context, w *Clusters, state regions.ClusterState, hook kustomize.Hook, read func(string) error) error {
+func (w *Clusters) askFigures(ctx context.Context, state regions.ClusterState, hook kustomize.Hook, read func(string) error) error {
 	up := slices.IndexFunc(state.Pods, regions.PodState.Up)
 	if up < 0 {
 		return errors.New("no ready replica is available to query")
@@ -101,7 +101,7 @@ func askFigures(ctx context.Context, w *Clusters, state regions.ClusterState, ho
 }
 
 // askKubelets asks each node once on which a replica runs. After a refusal no more are asked.
-func askKubelets(ctx context.Context, w *Clusters, state regions.ClusterState) map[string]fullness.Node {
+func (w *Clusters) askKubelets(ctx context.Context, state regions.ClusterState) map[string]fullness.Node {
 	ctx, cancel := context.WithTimeout(ctx, kubeletPatience)
 	defer cancel()
 	var nodes []string
@@ -120,7 +120,7 @@ func askKubelets(ctx context.Context, w *Clusters, state regions.ClusterState) m
 			stored, _ := w.kubelets.Load(key)
 			answer, known := stored.(kubeletAnswer)
 			if !known || now.Sub(answer.at) >= kubeletAge {
-				answer = kubeletAnswer{askKubelet(ctx, w, state, node, &denied), now}
+				answer = kubeletAnswer{w.askKubelet(ctx, state, node, &denied), now}
 				w.kubelets.Store(key, answer)
 			}
 			said[i] = answer.Node
@@ -135,7 +135,7 @@ func askKubelets(ctx context.Context, w *Clusters, state regions.ClusterState) m
 	return out
 }
 
-func askKubelet(ctx context.Context, w *Clusters, state regions.ClusterState, node string, denied *atomic.Bool) fullness.Node {
+func (w *Clusters) askKubelet(ctx context.Context, state regions.ClusterState, node string, denied *atomic.Bool) fullness.Node {
 	switch {
 	case denied.Load():
 		return fullness.Node{Problem: kube.ErrKubeletsDenied.Error()}

@@ -67,7 +67,7 @@ func TestEachKubeletIsAskedOnce(t *testing.T) {
 		asked int64
 	}{{0, 2}, {time.Second, 2}, {kubeletAge, 4}} {
 		now = now.Add(look.after)
-		assert.DeepEqual(t, AskFullness(t.Context(), w, observed).Disks, []fullness.Figure{
+		assert.DeepEqual(t, w.AskFullness(t.Context(), observed).Disks, []fullness.Figure{
 			{ID: observed[0].State.Pods[1].ID, Claim: "data-bank-1", Used: 850, Of: 1000, Percent: 85},
 		})
 		assert.Equal(t, asked.Load(), look.asked)
@@ -77,7 +77,7 @@ func TestEachKubeletIsAskedOnce(t *testing.T) {
 func TestWithoutRightsNothingIsKnown(t *testing.T) {
 	t.Parallel()
 	w, observed, asked := withKubelets(t, 100, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
-	r := AskFullness(t.Context(), w, observed)
+	r := w.AskFullness(t.Context(), observed)
 	assert.Assert(t, len(r.Disks) == 0 && len(r.Unknown) == 1 && len(r.Unknown[0].Replicas) == 200, "%+v", r)
 	assert.Assert(t, strings.Contains(r.Unknown[0].Why, "pods/exec") && strings.Contains(r.Unknown[0].Why, "nodes/proxy"), r.Unknown[0].Why)
 	assert.Assert(t, asked.Load() <= kubeletsAtOnce, asked.Load())
@@ -96,7 +96,7 @@ func TestKubeletsThatAnswerBadly(t *testing.T) {
 	} {
 		w, observed, asked := withKubelets(t, 1, kubelet)
 		began := time.Now()
-		r := AskFullness(t.Context(), w, observed)
+		r := w.AskFullness(t.Context(), observed)
 		assert.Check(t, len(r.Disks) == 0 && len(r.Unknown) == 1 && asked.Load() == 1, "%s: %+v", name, r)
 		assert.Check(t, time.Since(began) < 4*kubeletPatience, name)
 	}

@@ -14,7 +14,7 @@ import (
 
 // Unwell asks the database in every cluster whether it is healthy, as runs do before they take a replica down: replicas can be ready
 // while the data still lacks copies. It returns what is wrong. asked is false if there is something to ask and these credentials may not.
-func Unwell(ctx context.Context, w *Clusters, observed []planner.Observation) (problems []string, asked bool) {
+func (w *Clusters) Unwell(ctx context.Context, observed []planner.Observation) (problems []string, asked bool) {
 	states := planner.States(observed)
 	gate := w.Input(observed).Commands().Hooks.Gate
 	if gate == nil || !regions.HoldsData(w.Topology, states) {

@@ -26,7 +26,7 @@ func (s *Session) History(ctx context.Context) (History, error) {
 	if err != nil {
 		return History{}, err
 	}
-	if err := WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return History{}, err
 	}
 	out := History{Deployment: w.Topology.Metadata.Name}
@@ -42,13 +42,13 @@ func (s *Session) History(ctx context.Context) (History, error) {
 	if silence != nil {
 		fmt.Fprintf(s.Narration, "%v; showing the history recorded in the other clusters\n", silence)
 	}
-	out.Runs, err = votesIn(w).Runs(planner.States(observed), s.Now())
+	out.Runs, err = w.votesIn().Runs(planner.States(observed), s.Now())
 	if err != nil {
 		fmt.Fprintf(s.Narration, "some recorded runs could not be read:\n%v\n", err)
 	}
 	regions.Recall(planner.States(observed), out.Runs)
 	for i := range out.Runs { // its Lease may not have expired yet
-		out.Runs[i].Alive = out.Runs[i].Alive && !s.died(out.Deployment, out.Runs[i].ID)
+		out.Runs[i].Alive = out.Runs[i].Alive && !s.Died(out.Deployment, out.Runs[i].ID)
 	}
 	return out, nil
 }
@@ -67,7 +67,7 @@ func (s *Session) JournalOf(deployment, run string) string {
 }
 
 // RunsHere lists the runs of a deployment that have a journal on this machine, the latest first.
-func RunsHere(s *Session, deployment string) []string {
+func (s *Session) RunsHere(deployment string) []string {
 	state, err := s.journals()
 	if err != nil {
 		return nil
@@ -81,7 +81,7 @@ func RunsHere(s *Session, deployment string) []string {
 }
 
 // Who is the user of this machine who runs the command, as user@host.
-func Who(s *Session) string { return s.runner().Who }
+func (s *Session) Who() string { return s.runner().Who }
 
 // runner says who runs which command, for the record of a run.
 func (s *Session) runner() regions.RunRecord {

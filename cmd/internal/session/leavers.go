@@ -49,11 +49,8 @@ func (l *leavers) disowns(o planner.Observation) string {
 	return l.known[at].Disowns(o.State)
 }
 
-// widening is a look at the clusters that leave.
-type widening struct{ *Clusters }
-
-// observe adds them to what was seen of the others, in the order of the topology.
-func (w widening) observe(ctx context.Context, staying []planner.Observation) ([]planner.Observation, error) {
+// observeLeavers adds the clusters that are being removed to the observations of the remaining ones, in topology order.
+func (w *Clusters) observeLeavers(ctx context.Context, staying []planner.Observation) ([]planner.Observation, error) {
 	if w.leavers.sought {
 		if err := w.widen(regions.Leavers(regions.Staying(w.Topology), planner.States(staying))); err != nil {
 			return nil, err
@@ -66,7 +63,7 @@ func (w widening) observe(ctx context.Context, staying []planner.Observation) ([
 	if len(names) == 0 {
 		return staying, nil
 	}
-	seen := observeEach(ctx, w.Clusters, names, false) // they have no overlay to compare
+	seen := w.observeEach(ctx, names, false) // they have no overlay to compare
 	if w.leavers.sought {
 		w.noteServices(seen)
 	}
@@ -78,7 +75,7 @@ func (w widening) observe(ctx context.Context, staying []planner.Observation) ([
 }
 
 // widen makes these the clusters that leave. Others may still work with the deployment as it was, so that is replaced, not changed.
-func (w widening) widen(found []regions.Leaver) error {
+func (w *Clusters) widen(found []regions.Leaver) error {
 	for i, l := range found {
 		found[i].Cluster.Context = cmp.Or(w.contexts[l.Cluster.Name], l.Cluster.Context)
 	}
@@ -103,7 +100,7 @@ func (w widening) widen(found []regions.Leaver) error {
 }
 
 // noteServices notes the governing Services of the leaving clusters' StatefulSets, which no overlay tells.
-func (w widening) noteServices(seen []planner.Observation) {
+func (w *Clusters) noteServices(seen []planner.Observation) {
 	services := map[string]map[string]string{}
 	for _, o := range seen {
 		services[o.Cluster] = w.likelyServices(o.Cluster)
@@ -116,7 +113,7 @@ func (w widening) noteServices(seen []planner.Observation) {
 }
 
 // likelyServices returns the governing Services that the pools of a leaving cluster have, if they are like those of the others.
-func (w widening) likelyServices(cluster string) map[string]string {
+func (w *Clusters) likelyServices(cluster string) map[string]string {
 	others := map[string]string{}
 	for _, name := range regions.ClusterNames(regions.Staying(w.Topology)) {
 		maps.Copy(others, w.Services(name))
@@ -140,7 +137,7 @@ func (d *Deployment) with(leaving []regions.Leaver) *Deployment {
 }
 
 // scopeOfLeaver returns the scope of a leaving cluster. Its Secrets are not read: nothing is issued there any more.
-func scopeOfLeaver(w *Clusters, c regions.Cluster) kube.Scope {
+func (w *Clusters) scopeOfLeaver(c regions.Cluster) kube.Scope {
 	scope := scopeOf(w.Deployment, c, w.Given.ReadOnly)
 	if w.Topology.NameServerInCluster() != nil {
 		scope.Authority = &kube.NameServerScope{Now: w.Now, Published: true}

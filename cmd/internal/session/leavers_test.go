@@ -57,12 +57,12 @@ func TestLeaverWithoutAContext(t *testing.T) {
 	t.Parallel()
 	w, staying := withoutEurope(t)
 	file := w.Deployment
-	observed, err := widening{w}.observe(t.Context(), staying)
+	observed, err := w.observeLeavers(t.Context(), staying)
 	assert.NilError(t, err)
 	assert.Equal(t, len(observed), 2, "nobody asked for those that leave")
 
 	SeeLeavers(w)
-	observed, err = widening{w}.observe(t.Context(), staying)
+	observed, err = w.observeLeavers(t.Context(), staying)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, w.Names(), []string{"use1", "usw1", "euw1"})
 	assert.DeepEqual(t, planner.Answering(observed), []string{"use1", "usw1"})
@@ -76,16 +76,16 @@ func TestLeaverWithoutAContext(t *testing.T) {
 		staying[i].State.Record.Forget("euw1")
 	}
 	end := w.leavers.hold()
-	_, err = widening{w}.observe(t.Context(), staying)
+	_, err = w.observeLeavers(t.Context(), staying)
 	assert.Assert(t, err == nil && len(w.Names()) == 3, "the topology of a run stays as it is")
 	end()
-	observed, err = widening{w}.observe(t.Context(), staying)
+	observed, err = w.observeLeavers(t.Context(), staying)
 	assert.Assert(t, err == nil && len(observed) == 2 && len(w.Names()) == 2 && len(w.ByName) == 2)
 
 	w.Given.Without = []string{"europe-west1"}
-	assert.Assert(t, CheckWithout(w, observed) == nil && len(w.Given.Without) == 0, "the same command can be given again")
+	assert.Assert(t, w.CheckWithout(observed) == nil && len(w.Given.Without) == 0, "the same command can be given again")
 	w.Given.Without = []string{"europe-west2"}
-	assert.Assert(t, CheckWithout(w, observed) != nil)
+	assert.Assert(t, w.CheckWithout(observed) != nil)
 }
 
 // What the guide has people grant before they take a cluster out of the file is enough.

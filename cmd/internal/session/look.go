@@ -116,37 +116,37 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 	if compare && !w.Given.ReadOnly {
 		w.ReadSecrets() // what is planned may be run
 	}
-	out, err := observeAll(ctx, w, compare)
+	out, err := w.observeAll(ctx, compare)
 	if err != nil || !compare {
 		return out, err
 	}
-	if out, err = outlast(ctx, w, out); err != nil {
+	if out, err = w.outlast(ctx, out); err != nil {
 		return nil, err
 	}
 	w.askCA(ctx, out)
 	if planner.MarkTrust(planner.Staying(w.Input(out))) {
 		return w.Observe(ctx, compare) // the pod templates count the changes of the trusted authority, and their number is known only now
 	}
-	out = askMoves(ctx, w, out)
-	CheckRemoval(ctx, w, out)
-	questions{w}.askQuorum(ctx, out)
+	out = w.askMoves(ctx, out)
+	w.CheckRemoval(ctx, out)
+	w.askQuorum(ctx, out)
 	w.askObstacles(ctx, out)
-	questions{w}.askDataVersion(ctx, out)
-	questions{w}.askSpace(ctx, out)
-	questions{w}.askPlacement(ctx, out)
-	questions{w}.askOwnSecrets(ctx, out)
-	readConfigMaps(ctx, w, out)
-	questions{w}.askBackup(ctx, out)
-	AskStorage(ctx, w, out)
+	w.askDataVersion(ctx, out)
+	w.askSpace(ctx, out)
+	w.askPlacement(ctx, out)
+	w.askOwnSecrets(ctx, out)
+	w.readConfigMaps(ctx, out)
+	w.askBackup(ctx, out)
+	w.AskStorage(ctx, out)
 	if w.Given.Prechecks = nil; planner.NeedsPrecheck(w.Input(out)) {
-		runPrechecks(ctx, w, out, planner.Build)
+		w.runPrechecks(ctx, out, planner.Build)
 	}
 	return out, nil
 }
 
 // observeAll asks the clusters of the topology, and those that leave it.
-func observeAll(ctx context.Context, w *Clusters, compare bool) ([]planner.Observation, error) {
-	out, err := widening{w}.observe(ctx, observeEach(ctx, w, regions.ClusterNames(regions.Staying(w.Topology)), compare))
+func (w *Clusters) observeAll(ctx context.Context, compare bool) ([]planner.Observation, error) {
+	out, err := w.observeLeavers(ctx, w.observeEach(ctx, regions.ClusterNames(regions.Staying(w.Topology)), compare))
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -157,7 +157,7 @@ func observeAll(ctx context.Context, w *Clusters, compare bool) ([]planner.Obser
 }
 
 // observeEach asks these clusters at once.
-func observeEach(ctx context.Context, w *Clusters, names []string, compare bool) []planner.Observation {
+func (w *Clusters) observeEach(ctx context.Context, names []string, compare bool) []planner.Observation {
 	out := make([]planner.Observation, len(names))
 	answered := make([]atomic.Bool, len(names))
 	defer (&notices{out: w.Narration}).once(func() string { return looksAt(names, answered) })()
@@ -187,7 +187,7 @@ func looksAt(names []string, answered []atomic.Bool) string {
 }
 
 // overlay waits for a cluster's objects; nil if they cannot be built.
-func overlay(w *Clusters, cluster string) []map[string]any {
+func (w *Clusters) overlay(cluster string) []map[string]any {
 	if w.built != nil && !w.built() {
 		return nil
 	}
@@ -195,7 +195,7 @@ func overlay(w *Clusters, cluster string) []map[string]any {
 }
 
 // asksVoters reports whether a look asks the database in a cluster how many voters its data has.
-func asksVoters(w *Clusters, cluster string, compare bool) bool {
+func (w *Clusters) asksVoters(cluster string, compare bool) bool {
 	return (compare || w.countsVoters) && !w.Given.ReadOnly && !regions.Leaves(w.Topology, cluster)
 }
 
@@ -213,11 +213,11 @@ func (w *Clusters) ObserveOne(ctx context.Context, name string, compare bool) pl
 	scope := w.Scopes[name]
 	scope.AskZoneCopy = (compare || w.Surveys) && !w.Given.ReadOnly && w.Topology.Spec.Locality.Zone == "podLabel"
 	if compare {
-		scope.Wanted = func() []map[string]any { return overlay(w, name) }
+		scope.Wanted = func() []map[string]any { return w.overlay(name) }
 	}
 	group.Go(func() {
 		o.State, observeErr = cluster.Observe(ctx, scope)
-		if observeErr == nil && asksVoters(w, name, compare) {
+		if observeErr == nil && w.asksVoters(name, compare) {
 			w.askReplication(ctx, o.State)
 		}
 	})
@@ -227,7 +227,7 @@ func (w *Clusters) ObserveOne(ctx context.Context, name string, compare bool) pl
 			compare = cluster.CompareReadOnly
 		}
 		group.Go(func() {
-			if wanted := overlay(w, name); wanted != nil {
+			if wanted := w.overlay(name); wanted != nil {
 				o.Objects, compareErr = compare(ctx, w.Scopes[name], wanted)
 			}
 		})

@@ -136,7 +136,7 @@ func (d *Deployment) misdirectedPatches(c regions.Cluster, overlay kustomize.Ove
 
 // readConfigMaps reads the ConfigMaps that configure the database and are not in the overlays. If one may not be read, the plan treats
 // its settings as unknown.
-func readConfigMaps(ctx context.Context, w *Clusters, observed []planner.Observation) {
+func (w *Clusters) readConfigMaps(ctx context.Context, observed []planner.Observation) {
 	found := map[string][]map[string]any{}
 	var group sync.WaitGroup
 	var mu sync.Mutex

@@ -12,7 +12,7 @@ import (
 )
 
 // AskMembers returns the observations with the database's own list of its members, if most of the clusters that answer give the same.
-func AskMembers(ctx context.Context, w *Clusters, observed []planner.Observation) []planner.Observation {
+func (w *Clusters) AskMembers(ctx context.Context, observed []planner.Observation) []planner.Observation {
 	how := w.Input(observed).Commands().Members
 	if how.List == nil || w.Given.ReadOnly {
 		return observed
@@ -37,13 +37,13 @@ func AskMembers(ctx context.Context, w *Clusters, observed []planner.Observation
 }
 
 // askMoves asks what a plan needs to know if members may come or go.
-func askMoves(ctx context.Context, w *Clusters, observed []planner.Observation) []planner.Observation {
+func (w *Clusters) askMoves(ctx context.Context, observed []planner.Observation) []planner.Observation {
 	if planner.AsksMembers(w.Input(observed)) {
-		observed = AskMembers(ctx, w, observed)
+		observed = w.AskMembers(ctx, observed)
 	}
 	if leaving := planner.Departing(w.Input(observed)); len(leaving) > 0 && !w.Given.ReadOnly {
-		AskRoom(ctx, w, observed)
-		AskVolumeRights(ctx, w, planner.ClustersWith(leaving))
+		w.AskRoom(ctx, observed)
+		w.AskVolumeRights(ctx, planner.ClustersWith(leaving))
 	}
 	return observed
 }

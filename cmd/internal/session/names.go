@@ -50,7 +50,7 @@ func (w *Clusters) WantedNow(ctx context.Context, observed []planner.Observation
 
 // Follow watches the clusters that answered until end is called. now returns the names that they call for when it is called.
 func (w *Clusters) Follow(ctx context.Context, observed []planner.Observation) (now func() dns.Wanted, end func() error, err error) {
-	if err := WrongClusters(w, observed); err != nil {
+	if err := w.WrongClusters(observed); err != nil {
 		return nil, nil, err
 	}
 	if len(planner.Answering(observed)) == 0 {

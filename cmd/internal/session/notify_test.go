@@ -120,7 +120,7 @@ func TestBackupCommand(t *testing.T) {
 		"true":                    "",
 	} {
 		subprocess.Program(t, filepath.Join(dir, "last"), text)
-		got, err := questions{w}.runBackupCommand(t.Context(), []string{"./last"})
+		got, err := w.runBackupCommand(t.Context(), []string{"./last"})
 		if want == "" {
 			assert.Assert(t, err != nil, "%s: %s", text, got)
 			continue

@@ -15,7 +15,7 @@ import (
 
 // WrongClusters returns an error if a context reaches another cluster than the one on record: what that shows is not about
 // this deployment. In a region that is evacuated, such a cluster is no error: from then on it counts as silent in observed.
-func WrongClusters(w *Clusters, observed []planner.Observation) error {
+func (w *Clusters) WrongClusters(observed []planner.Observation) error {
 	in := w.Input(observed)
 	copy(observed, planner.SetAside(in))
 	var problems *multierror.Error
@@ -125,7 +125,7 @@ func RestoreFirst(err error, evacuated []string, then string) error {
 
 // CheckWithout refuses --without for regions that answer, and for those that the topology does not have. It drops a region that has
 // left since, so that the command which took it out can be given again.
-func CheckWithout(w *Clusters, observed []planner.Observation) error {
+func (w *Clusters) CheckWithout(observed []planner.Observation) error {
 	var problems *multierror.Error
 	answering := planner.Answering(observed)
 	for _, region := range w.Given.Without {

@@ -10,14 +10,14 @@ import (
 )
 
 // askOwnSecrets finds out what a database of others needs to spread, of what only they can give it. It reads no Secret's content.
-func (q questions) askOwnSecrets(ctx context.Context, observed []planner.Observation) {
-	in := q.w.Input(observed)
+func (w *Clusters) askOwnSecrets(ctx context.Context, observed []planner.Observation) {
+	in := w.Input(observed)
 	found := planner.OwnSecrets{Certificates: map[regions.ReplicaID]planner.OwnCertificate{}, Exist: map[string]map[string]bool{}}
 	var group sync.WaitGroup
 	var mu sync.Mutex
 	for _, id := range planner.CertificatesAsks(in) {
 		group.Go(func() {
-			own := CertificatesOf(q.w).Own(ctx, id)
+			own := CertificatesOf(w).Own(ctx, id)
 			mu.Lock()
 			defer mu.Unlock()
 			found.Certificates[id] = own
@@ -27,7 +27,7 @@ func (q questions) askOwnSecrets(ctx context.Context, observed []planner.Observa
 		exist := map[string]bool{}
 		found.Exist[cluster] = exist
 		group.Go(func() {
-			c, scope := q.w.at(cluster)
+			c, scope := w.at(cluster)
 			for _, name := range names {
 				if has, err := c.HasSecret(ctx, scope, name); err == nil {
 					exist[name] = has
@@ -38,7 +38,7 @@ func (q questions) askOwnSecrets(ctx context.Context, observed []planner.Observa
 	found.CronJobs, found.CronJobErrors = map[string][]map[string]any{}, map[string]string{}
 	for _, cluster := range planner.ClustersToCheckForRotators(in) {
 		group.Go(func() {
-			c, scope := q.w.at(cluster)
+			c, scope := w.at(cluster)
 			jobs, err := c.CronJobs(ctx, scope.Namespace)
 			mu.Lock()
 			defer mu.Unlock()
@@ -48,11 +48,11 @@ func (q questions) askOwnSecrets(ctx context.Context, observed []planner.Observa
 		})
 	}
 	group.Wait()
-	q.w.Given.OwnSecrets = found
+	w.Given.OwnSecrets = found
 }
 
 // hostNow returns the name under which the database knows a replica. While it spreads, only the replica's pod tells.
-func hostNow(ctx context.Context, w *Clusters, id regions.ReplicaID) string {
+func (w *Clusters) hostNow(ctx context.Context, id regions.ReplicaID) string {
 	if regions.Spreads(w.Topology) {
 		c, scope := w.at(id.Cluster)
 		if pod, _, err := c.ReadPod(ctx, scope.Namespace, id.Pod()); err == nil {

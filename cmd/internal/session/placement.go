@@ -11,20 +11,20 @@ import (
 )
 
 // askPlacement asks how many ranges still depend on one region, if a plan counts on that. Credentials that may not ask make no plan wait.
-func (q questions) askPlacement(ctx context.Context, observed []planner.Observation) {
-	q.w.Given.Placing = nil
-	if hook := planner.PlacementAsks(q.w.Input(observed)); hook != nil && !q.w.Given.ReadOnly {
-		if placing, allowed := q.placing(ctx, observed, *hook); allowed {
-			q.w.Given.Placing = &placing
+func (w *Clusters) askPlacement(ctx context.Context, observed []planner.Observation) {
+	w.Given.Placing = nil
+	if hook := planner.PlacementAsks(w.Input(observed)); hook != nil && !w.Given.ReadOnly {
+		if placing, allowed := w.placing(ctx, observed, *hook); allowed {
+			w.Given.Placing = &placing
 		}
 	}
 }
 
 // Rules returns the rules by which a status counts failures: with those ranges that are not known to be spread over the regions.
-func Rules(ctx context.Context, w *Clusters, observed []planner.Observation) []regions.Replication {
+func (w *Clusters) Rules(ctx context.Context, observed []planner.Observation) []regions.Replication {
 	in := w.Input(observed)
 	if hook := planner.PlacementAsks(in); hook != nil {
-		placing, _ := questions{w}.placing(ctx, observed, *hook)
+		placing, _ := w.placing(ctx, observed, *hook)
 		in.Placing = &placing
 	}
 	return planner.Rules(in)
@@ -32,11 +32,11 @@ func Rules(ctx context.Context, w *Clusters, observed []planner.Observation) []r
 
 // placing asks one cluster after the other, for as long as the hook may take in all: the answer takes longer with more ranges. A
 // database that did not tell its rules is not waited for again.
-func (q questions) placing(
+func (w *Clusters) placing(
 	ctx context.Context, observed []planner.Observation, hook kustomize.Hook,
 ) (placing regions.Placing, allowed bool) {
 	patience := hook.TimeoutDuration()
-	if len(q.w.Replication()) == 0 {
+	if len(w.Replication()) == 0 {
 		patience = askingPatience
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -47,14 +47,14 @@ func (q questions) placing(
 			continue
 		}
 		id := state.Pods[up].ID
-		result, err := PodsPort(q).Exec(ctx, id, hook.Command(planner.HostNow(q.w.Topology, state, id), q.w.Profile.SeedPort))
+		result, err := PodsPort{w}.Exec(ctx, id, hook.Command(planner.HostNow(w.Topology, state, id), w.Profile.SeedPort))
 		allowed = allowed || !mayNotAsk(err)
 		if err == nil {
 			if placing, err = answers.ReadPlacing(hook, result.Stdout); err == nil && result.ExitCode == 0 {
 				return placing, true
 			}
 		}
-		q.w.Log.DebugContext(ctx, "could not query the database's voter placement", "cluster", state.Cluster, "err", err)
+		w.Log.DebugContext(ctx, "could not query the database's voter placement", "cluster", state.Cluster, "err", err)
 	}
 	return regions.Placing{Unknown: true}, allowed
 }

@@ -12,12 +12,12 @@ import (
 func BuildPrechecked(
 	ctx context.Context, w *Clusters, observed []planner.Observation, build func(planner.Input) *planner.Plan,
 ) *planner.Plan {
-	runPrechecks(ctx, w, observed, build)
+	w.runPrechecks(ctx, observed, build)
 	return build(w.Input(observed))
 }
 
 // runPrechecks dry-runs the writes of the plan in all clusters at once. A read-only plan skips this: a dry run needs write permissions.
-func runPrechecks(ctx context.Context, w *Clusters, observed []planner.Observation, build func(planner.Input) *planner.Plan) {
+func (w *Clusters) runPrechecks(ctx context.Context, observed []planner.Observation, build func(planner.Input) *planner.Plan) {
 	w.Given.Prechecks = nil
 	if w.Given.ReadOnly {
 		return

@@ -25,7 +25,7 @@ func (s *Session) publishing(
 	if err != nil || len(targets) == 0 {
 		return "", func() error { return nil }, err
 	}
-	followed, err := followedByRun(ctx, w, observed, plan)
+	followed, err := w.followedByRun(ctx, observed, plan)
 	if err != nil {
 		return "", nil, err
 	}
@@ -50,7 +50,7 @@ func (s *Session) publishing(
 }
 
 // followedByRun returns the names that the clusters call for while the plan runs. Its server is not started yet.
-func followedByRun(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) (*nameservers.Followed, error) {
+func (w *Clusters) followedByRun(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*nameservers.Followed, error) {
 	out := plan.Untouched()
 	watched := slices.DeleteFunc(w.Names(), func(cluster string) bool { return slices.Contains(out, cluster) })
 	server, err := w.Zone().Server(ctx, planner.Slots(w.Input(observed)), watched)

@@ -96,7 +96,7 @@ func TestRunRetiresNames(t *testing.T) {
 	w, observed := withoutEurope(t)
 	leaves := []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 2}}
 	replaced := []regions.ReplicaID{{Cluster: "usw1", Pool: "bank"}}
-	followed, err := followedByRun(t.Context(), w, observed, &planner.Plan{Steps: []planner.Step{
+	followed, err := w.followedByRun(t.Context(), observed, &planner.Plan{Steps: []planner.Step{
 		{Kind: planner.KindRemove, Payload: planner.Payload{Targets: leaves}},
 		{Kind: planner.KindShrink, Payload: planner.Payload{Targets: leaves}},
 		{Kind: planner.KindRemove, Payload: planner.Payload{Targets: replaced, Replaces: true}},

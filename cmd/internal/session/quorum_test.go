@@ -119,7 +119,7 @@ func TestDatabaseIsAskedForItsQuorum(t *testing.T) {
 	t.Parallel()
 	const none = "ERROR: query execution canceled due to statement timeout\nSQLSTATE: 57014"
 	w, observed := clustersAt(t, podsOf(t, map[string]string{"bank-0": none, "bank-2": ""})), oneIsLeft()
-	questions{w}.askQuorum(t.Context(), observed)
+	w.askQuorum(t.Context(), observed)
 	got := w.Input(observed).Quorum
 	assert.Equal(t, len(got), 3)
 	assert.DeepEqual(t, got[0], planner.QuorumAnswer{Replica: observed[0].State.Pods[0].ID})
@@ -127,6 +127,6 @@ func TestDatabaseIsAskedForItsQuorum(t *testing.T) {
 	assert.Assert(t, got[2].Serves, "%+v", got[2])
 
 	w.Given.ReadOnly = true
-	questions{w}.askQuorum(t.Context(), observed)
+	w.askQuorum(t.Context(), observed)
 	assert.Equal(t, len(w.Input(observed).Quorum), 0, "a plan that only reads ran commands")
 }

@@ -31,7 +31,7 @@ func (s *Session) Showing(w *Clusters, observed []planner.Observation) {
 // withoutEmpty returns the observations, in which a cluster counts as silent if an empty one answers in its place. An empty
 // cluster has nothing to say about the deployment, and nobody knows yet whether it was rebuilt or is the wrong one. The
 // others go on.
-func withoutEmpty(w *Clusters, observed []planner.Observation) []planner.Observation {
+func (w *Clusters) withoutEmpty(observed []planner.Observation) []planner.Observation {
 	in := w.Input(observed)
 	in.Observed = planner.SetAside(in)
 	for _, r := range in.WrongClusters() {

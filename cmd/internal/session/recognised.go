@@ -47,16 +47,16 @@ func (w *Clusters) Recognise(ctx context.Context) ([]planner.Observation, *Recog
 	if err != nil {
 		return nil, nil, err
 	}
-	observed = withoutEmpty(w, observed) // a rebuilt cluster does not stop a name server from working
-	if err := WrongClusters(w, observed); err != nil {
+	observed = w.withoutEmpty(observed) // a rebuilt cluster does not stop a name server from working
+	if err := w.WrongClusters(observed); err != nil {
 		return nil, nil, err
 	}
 	w.Patience = 0 // from now on nobody waits for them
-	return observed, recognise(w, observed), nil
+	return observed, w.recognise(observed), nil
 }
 
 // recognise begins with the clusters that were observed, none of which is a wrong one.
-func recognise(w *Clusters, observed []planner.Observation) *Recognised {
+func (w *Clusters) recognise(observed []planner.Observation) *Recognised {
 	r := &Recognised{w: w, awaited: map[string]*awaited{}}
 	for _, o := range observed {
 		if o.Unreachable == "" {
@@ -142,7 +142,7 @@ func (r *Recognised) judge(o planner.Observation) error {
 		a.answers = r.w.Now()
 	}
 	known := append(slices.Clone(r.known), o)
-	if a.why = WrongClusters(r.w, known); a.why != nil {
+	if a.why = r.w.WrongClusters(known); a.why != nil {
 		return a.why
 	}
 	if evacuated := known[len(known)-1].Unreachable; evacuated != "" {

@@ -47,7 +47,7 @@ func TestBackWithoutRecord(t *testing.T) {
 			w := &Clusters{Deployment: &Deployment{Topology: topology}, Log: slog.New(slog.DiscardHandler), Now: func() time.Time {
 				return now
 			}}
-			r := recognise(w, []planner.Observation{test.a, away("b"), away("c")})
+			r := w.recognise([]planner.Observation{test.a, away("b"), away("c")})
 			if r.judge(test.b) == nil {
 				t.Error("it is watched before anybody else could bring a record")
 			}

@@ -34,7 +34,7 @@ func (p removalPort) Terminating(ctx context.Context, cluster string, ref region
 }
 
 // awaitDeleted waits until none of the objects is terminating, for deletions that no step of a plan lists.
-func awaitDeleted(ctx context.Context, w *Clusters, cluster string, refs ...regions.ObjectRef) error {
+func (w *Clusters) awaitDeleted(ctx context.Context, cluster string, refs ...regions.ObjectRef) error {
 	timeout := w.Topology.Spec.Rollout.TimeoutDuration()
 	for _, ref := range refs {
 		var finalizers []string

@@ -11,7 +11,7 @@ import (
 
 // CheckRemoval has the database dry-run the removal of the members that a plan would remove, or of those of the replaced replicas. The
 // observations must have the member list (AskMembers).
-func CheckRemoval(ctx context.Context, w *Clusters, observed []planner.Observation, replaced ...regions.ReplicaID) {
+func (w *Clusters) CheckRemoval(ctx context.Context, observed []planner.Observation, replaced ...regions.ReplicaID) {
 	exec := func(id regions.ReplicaID, argv []string, timeout time.Duration) answers.Output {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()

@@ -11,7 +11,7 @@ import (
 
 // AskStorage asks the clusters whose volumes would change what they allow, all at once (planner.Input.Offers). It asks nothing if only
 // reading is allowed: a dry run is a write.
-func AskStorage(ctx context.Context, w *Clusters, observed []planner.Observation) {
+func (w *Clusters) AskStorage(ctx context.Context, observed []planner.Observation) {
 	if w.Given.ReadOnly {
 		return
 	}

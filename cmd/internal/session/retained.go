@@ -14,7 +14,7 @@ import (
 
 // FindRetainedVolumes adds the retained PVs that no kept PVC accounts for to the observations (regions.ClusterState.Retained). A cluster
 // in which that fails counts as unreachable.
-func FindRetainedVolumes(ctx context.Context, w *Clusters, observed []planner.Observation) {
+func (w *Clusters) FindRetainedVolumes(ctx context.Context, observed []planner.Observation) {
 	var group sync.WaitGroup
 	for i, o := range observed {
 		if o.Unreachable != "" {
@@ -42,7 +42,7 @@ type RemovedVolumes struct {
 const removedClusterTimeout = 5 * time.Second
 
 // ReadRemovedClusters reads the retained PVs of the removed clusters that the state ConfigMaps list.
-func ReadRemovedClusters(ctx context.Context, s *Session, w *Clusters, observed []planner.Observation) []RemovedVolumes {
+func (s *Session) ReadRemovedClusters(ctx context.Context, w *Clusters, observed []planner.Observation) []RemovedVolumes {
 	agreed, disputed := regions.RemovedClustersOf(planner.States(observed))
 	out := make([]RemovedVolumes, len(agreed)+len(disputed))
 	var group sync.WaitGroup
@@ -51,7 +51,7 @@ func ReadRemovedClusters(ctx context.Context, s *Session, w *Clusters, observed 
 			found := RemovedVolumes{Cluster: removed, Unchecked: errors.New("the removal of this cluster is recorded in the state " +
 				"ConfigMaps of only a minority of clusters")}
 			if i < len(agreed) {
-				found.Disks, found.Unchecked = readRemovedCluster(ctx, s, w, removed)
+				found.Disks, found.Unchecked = s.readRemovedCluster(ctx, w, removed)
 			}
 			if found.Unchecked != nil {
 				found.Disks = removed.Unverified()
@@ -63,7 +63,7 @@ func ReadRemovedClusters(ctx context.Context, s *Session, w *Clusters, observed 
 	return out
 }
 
-func readRemovedCluster(ctx context.Context, s *Session, w *Clusters, removed regions.RemovedCluster) ([]regions.KeptDisk, error) {
+func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, removed regions.RemovedCluster) ([]regions.KeptDisk, error) {
 	ctx, cancel := context.WithTimeout(ctx, removedClusterTimeout)
 	defer cancel()
 	options := kube.Options{Version: s.Version, Logger: s.Log}

@@ -49,7 +49,7 @@ func (w *Clusters) revokeIn(ctx context.Context, cluster, owner string) error {
 	if err := c.Delete(ctx, shared); err != nil {
 		return multierror.Append(problems, err)
 	}
-	if err := awaitDeleted(ctx, w, cluster, own, shared); err != nil {
+	if err := w.awaitDeleted(ctx, cluster, own, shared); err != nil {
 		return multierror.Append(problems, err)
 	}
 	for _, object := range w.Desired[cluster] {

@@ -65,7 +65,7 @@ func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observ
 			if plan.Resizes(o.Cluster) {
 				needs[2] = access.Needs(access.Resize, site)
 			}
-			lacking := lackingIn(ctx, w, o, slices.Concat(needs...))
+			lacking := w.lackingIn(ctx, o, slices.Concat(needs...))
 			missing[i] = map[access.Mode][]access.Need{}
 			for at, mode := range modes {
 				missing[i][mode] = access.Missing(needs[at], lacking)
@@ -85,7 +85,7 @@ func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observ
 }
 
 // lackingIn asks a cluster which of these rights the credentials lack; none if it does not say.
-func lackingIn(ctx context.Context, w *Clusters, o planner.Observation, needs []access.Need) []regions.Right {
+func (w *Clusters) lackingIn(ctx context.Context, o planner.Observation, needs []access.Need) []regions.Right {
 	known := o.Unreachable != ""
 	if known { // it may have refused an answer, or be silent: that is not waited for again
 		var cancel context.CancelFunc

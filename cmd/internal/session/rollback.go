@@ -23,7 +23,7 @@ func (s *Session) Back(
 	}
 	w, observed, err := s.Look(ctx, false)
 	if err == nil {
-		err = WrongClusters(w, observed)
+		err = w.WrongClusters(observed)
 	}
 	if err != nil {
 		return none(err)
@@ -31,7 +31,7 @@ func (s *Session) Back(
 	if len(planner.States(observed)) == 0 {
 		return none(Silence(observed))
 	}
-	way, err := votesIn(w).WayBack(planner.States(observed), run, s.Now())
+	way, err := w.votesIn().WayBack(planner.States(observed), run, s.Now())
 	if err != nil {
 		return none(failure.Advise(failure.Invalid(err), "pick a run ID from `quorate history`, then run `quorate rollback --to RUN`. "+
 			"Alternatively, restore the previous values in the topology and run `quorate apply`"))
@@ -42,7 +42,7 @@ func (s *Session) Back(
 	if err != nil {
 		return none(err)
 	}
-	back, observed, err := BackTo(ctx, s, w, way)
+	back, observed, err := s.BackTo(ctx, w, way)
 	return back, observed, way, err
 }
 
@@ -121,7 +121,7 @@ func additionFiles(components []string, patches []regions.Patch) bool {
 func (s *Session) TopologyOf(ctx context.Context, run string) (string, error) {
 	w, observed, err := s.Look(ctx, false)
 	if err == nil {
-		err = WrongClusters(w, observed)
+		err = w.WrongClusters(observed)
 	}
 	if err != nil {
 		return "", err

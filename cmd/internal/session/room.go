@@ -8,12 +8,12 @@ import (
 )
 
 // AskRoom finds out how full the database's disks are, if it replaces missing copies of its data by itself.
-func AskRoom(ctx context.Context, w *Clusters, observed []planner.Observation) {
+func (w *Clusters) AskRoom(ctx context.Context, observed []planner.Observation) {
 	hook := w.Input(observed).Commands().Hooks.Stores
 	if hook == nil {
 		return
 	}
-	stdout, err := questions{w}.askAnyReplica(ctx, observed, hook.Show)
+	stdout, err := w.askAnyReplica(ctx, observed, hook.Show)
 	if err == nil {
 		w.Given.Room.Disks, err = answers.ReadDisks(*hook, stdout)
 	}

@@ -53,7 +53,7 @@ func (s *Session) RunPlan(
 	if err != nil {
 		return err
 	}
-	foresight{s}.foresee(ctx, w, observed, plan)
+	s.foresee(ctx, w, observed, plan)
 	by, text, err := s.wants(w, plan)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (s *Session) RunPlan(
 	defer func() { err = errors.Join(err, endMark()) }()
 	told := begins(fmt.Sprintf("run %s; journal %s\n%s\n%s", run, file.Name(), where, written))
 	defer told.Close()
-	ports, others := w.ports(nameServer, leaseTerms{info: s.holder(), ttl: leaseTTL, died: ended(s, w.Topology, observed)}),
+	ports, others := w.ports(nameServer, leaseTerms{info: s.holder(), ttl: leaseTTL, died: s.ended(w.Topology, observed)}),
 		s.notifier(plan.Deployment, run, keyVariables(w.Topology)...)
 	ports.Journal, ports.Emit = journal.New(file, run, s.Now), func(e rollout.Event) { told.Event(e); others.event(e) }
 	work := rollout.Work{

@@ -22,11 +22,11 @@ func TestBackupCommandIsNotRun(t *testing.T) {
 	subprocess.Program(t, filepath.Join(dir, "last"), "echo 1772420400")
 	w := &Clusters{Deployment: &Deployment{File: filepath.Join(dir, "topology.yaml"), Topology: &regions.Topology{}}}
 	w.Topology.Spec.Rollout.BackupCommand = []string{"./last"}
-	questions{w}.findBackup(t.Context(), nil)
+	w.findBackup(t.Context(), nil)
 	assert.DeepEqual(t, w.Given.Backup, planner.Backup{Unasked: []string{"./last"}})
 	w.Given.Backup = planner.Backup{}
 	w.RunsPrograms = true
-	questions{w}.findBackup(t.Context(), nil)
+	w.findBackup(t.Context(), nil)
 	assert.DeepEqual(t, w.Given.Backup, planner.Backup{Asked: true, Ended: time.Unix(1772420400, 0)})
 }
 
@@ -52,7 +52,7 @@ func TestProgramsGetNoSecrets(t *testing.T) {
 		return strings.TrimSpace(string(text))
 	}
 
-	_, err = questions{w}.runBackupCommand(t.Context(), []string{"./notes"})
+	_, err = w.runBackupCommand(t.Context(), []string{"./notes"})
 	assert.NilError(t, err)
 	assert.Equal(t, noted(), "AWS_SECRET_ACCESS_KEY,,,,,"+dir)
 

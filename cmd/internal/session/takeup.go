@@ -13,7 +13,7 @@ func (s *Session) recallFormer(ctx context.Context, w *Clusters, observed []plan
 	if !planner.NeedsFormer(w.Input(observed)) {
 		return
 	}
-	way, found := votesIn(w).LatestTopology(planner.States(observed), w.Now())
+	way, found := w.votesIn().LatestTopology(planner.States(observed), w.Now())
 	if !found {
 		return
 	}

@@ -26,8 +26,8 @@ func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, er
 	if err != nil {
 		return nil, err
 	}
-	observed = withoutEmpty(w, observed)
-	if err := WrongClusters(w, observed); err != nil {
+	observed = w.withoutEmpty(observed)
+	if err := w.WrongClusters(observed); err != nil {
 		return nil, err
 	}
 	locked := lockedBy(observed, run)
@@ -35,7 +35,7 @@ func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, er
 		return nil, errors.Join(failure.Advise(failure.Invalid(fmt.Errorf("run %s does not hold the lock in any reachable cluster", run)),
 			"run `quorate lock` to see the current lock holder"), Silence(observed))
 	}
-	if !s.died(w.Topology.Metadata.Name, run) {
+	if !s.Died(w.Topology.Metadata.Name, run) {
 		fmt.Fprintf(s.Narration, "waiting %s to check whether run %s is still renewing its lock\n", renewedWithin, run)
 		if err := w.unrenewed(ctx, locked, run); err != nil {
 			return nil, err

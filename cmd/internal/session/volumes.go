@@ -12,7 +12,7 @@ import (
 
 // AskVolumeRights finds out in which of these clusters disks cannot be kept under other names (planner.Input.VolumesDenied). A cluster
 // that does not say is not among them: a plan never leaves claims for want of an answer.
-func AskVolumeRights(ctx context.Context, w *Clusters, clusters []string) {
+func (w *Clusters) AskVolumeRights(ctx context.Context, clusters []string) {
 	denied := make([]string, len(clusters))
 	var group sync.WaitGroup
 	for i, name := range clusters {

@@ -103,17 +103,17 @@ func (n *notices) say(line string) {
 const outwaits = planner.GoesWithin
 
 // Settled looks at the clusters for a plan, once everything that passes by itself has passed (Outwait).
-func Settled(ctx context.Context, s *Session, w *Clusters) ([]planner.Observation, error) {
+func (s *Session) Settled(ctx context.Context, w *Clusters) ([]planner.Observation, error) {
 	observed, err := w.Observe(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	return Outwait(ctx, s, w, observed)
+	return s.Outwait(ctx, w, observed)
 }
 
 // Outwait looks at the clusters again and again while a plan is refused for something that passes by itself, such as a
 // namespace that is being deleted. It returns what it saw last.
-func Outwait(ctx context.Context, s *Session, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
+func (s *Session) Outwait(ctx context.Context, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
 	return outwait(ctx, w, observed, planner.Passing, func() ([]planner.Observation, error) {
 		fresh, err := w.Observe(ctx, true)
 		if err == nil {
@@ -124,7 +124,7 @@ func Outwait(ctx context.Context, s *Session, w *Clusters, observed []planner.Ob
 }
 
 // OutwaitDestroy is Outwait for the plan of a destroy, which compares nothing with the overlays.
-func OutwaitDestroy(ctx context.Context, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
+func (w *Clusters) OutwaitDestroy(ctx context.Context, observed []planner.Observation) ([]planner.Observation, error) {
 	return outwait(ctx, w, observed, planner.BeforeDestroy, func() ([]planner.Observation, error) { return w.Observe(ctx, false) })
 }
 
@@ -153,11 +153,11 @@ func outwait(
 
 // outlast looks at the clusters again and again while objects of the overlays are being deleted, unless the caller has little patience.
 // It returns what it saw last.
-func outlast(ctx context.Context, w *Clusters, observed []planner.Observation) ([]planner.Observation, error) {
+func (w *Clusters) outlast(ctx context.Context, observed []planner.Observation) ([]planner.Observation, error) {
 	if w.Patience > 0 {
 		return observed, nil
 	}
-	return outwait(ctx, w, observed, planner.Fleeting, func() ([]planner.Observation, error) { return observeAll(ctx, w, true) })
+	return outwait(ctx, w, observed, planner.Fleeting, func() ([]planner.Observation, error) { return w.observeAll(ctx, true) })
 }
 
 // passes tells whether the time passes before ctx is done.

@@ -12,7 +12,7 @@ import (
 )
 
 // votesIn returns the clusters that have a vote: not those that the command goes on without.
-func votesIn(w *Clusters) regions.Votes {
+func (w *Clusters) votesIn() regions.Votes {
 	return regions.VotesOf(w.Topology, planner.ClustersOf(w.Topology, w.Given.Without))
 }
 
@@ -23,20 +23,17 @@ type Seen struct {
 	Missing error
 }
 
-// foresight finds out, before a run, what it would go back to.
-type foresight struct{ *Session }
-
 // foresee finds that out before the run changes anything: nobody will be asked later, so the pod templates to go back to
 // must be the ones that run now. A run that was cut off has changed some of them already. Then what it put on record in
 // most clusters counts: it does so in all of them before it takes a replica down.
-func (s foresight) foresee(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) {
+func (s *Session) foresee(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) {
 	restarts := slices.ContainsFunc(plan.Steps, func(s planner.Step) bool { return s.Disruptive() && !s.Traits().Resizes })
 	if w.TakesBack != "" || w.Aside || !restarts || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
 		return
 	}
 	w.Back = &Seen{}
 	states, wanted := planner.States(observed), planner.SetsDigest(w.Desired)
-	way, err := votesIn(w).WayFrom(states, wanted, s.Now())
+	way, err := w.votesIn().WayFrom(states, wanted, s.Now())
 	if err == nil && !way.Begun {
 		err = s.runsNow(ctx, w, way)
 	}
@@ -44,8 +41,8 @@ func (s foresight) foresee(ctx context.Context, w *Clusters, observed []planner.
 }
 
 // runsNow fails if the StatefulSets do not have the pod templates of an earlier run.
-func (s foresight) runsNow(ctx context.Context, w *Clusters, way regions.WayBack) error {
-	back, observed, err := BackTo(ctx, s.Session, w, way)
+func (s *Session) runsNow(ctx context.Context, w *Clusters, way regions.WayBack) error {
+	back, observed, err := s.BackTo(ctx, w, way)
 	if err != nil {
 		return err
 	}
@@ -58,7 +55,7 @@ func (s foresight) runsNow(ctx context.Context, w *Clusters, way regions.WayBack
 
 // BackTo looks at the deployment as an earlier run wanted it, from which a rollback is planned. Of the options given for
 // the present plan, only those about the clusters apply to it.
-func BackTo(ctx context.Context, s *Session, now *Clusters, way regions.WayBack) (*Clusters, []planner.Observation, error) {
+func (s *Session) BackTo(ctx context.Context, now *Clusters, way regions.WayBack) (*Clusters, []planner.Observation, error) {
 	if len(now.leavers.known) > 0 { // a run may have taken them out since, and no rollback brings them back
 		if _, err := now.Observe(ctx, false); err != nil {
 			return nil, nil, err
@@ -81,22 +78,22 @@ func BackTo(ctx context.Context, s *Session, now *Clusters, way regions.WayBack)
 // WayOut tells whether `quorate rollback` would mend what a failed run has left. It makes the plan of that rollback, so
 // that nobody is sent to a command that refuses. nil: no run failed, or there is no such way. Like a status, it only reads,
 // and asks the database.
-func WayOut(ctx context.Context, s *Session, w *Clusters, observed []planner.Observation) *regions.WayOut {
-	out, way := votesIn(w).WayOut(planner.States(observed), planner.SetsDigest(w.Desired), s.Now())
+func (s *Session) WayOut(ctx context.Context, w *Clusters, observed []planner.Observation) *regions.WayOut {
+	out, way := w.votesIn().WayOut(planner.States(observed), planner.SetsDigest(w.Desired), s.Now())
 	if out == nil {
 		return nil
 	}
 	quietly := *s
 	quietly.Narration, quietly.Given.ReadOnly = io.Discard, true
-	back, seen, err := BackTo(ctx, &quietly, w, way)
+	back, seen, err := quietly.BackTo(ctx, w, way)
 	if err != nil {
 		s.Log.DebugContext(ctx, "could not determine whether a rollback is possible", "err", err)
 		return nil
 	}
 	defer back.CloseTunnels()
 	back.Given.ReadOnly, back.Given.PromptsForRemoval = false, true
-	questions{back}.askDataVersion(ctx, seen)
-	questions{back}.askSpace(ctx, seen)
+	back.askDataVersion(ctx, seen)
+	back.askSpace(ctx, seen)
 	if plan := planner.Build(back.Input(seen)); len(plan.Refusals) > 0 || plan.Empty() {
 		return nil
 	}
@@ -105,8 +102,8 @@ func WayOut(ctx context.Context, s *Session, w *Clusters, observed []planner.Obs
 
 // CutOff returns the rollback that an earlier run of the same pod templates began and did not finish, if rollout.onFailure
 // asks for one; nil if there is none.
-func CutOff(s *Session, w *Clusters, observed []planner.Observation) *regions.WayBack {
-	states, votes := planner.States(observed), votesIn(w)
+func (s *Session) CutOff(w *Clusters, observed []planner.Observation) *regions.WayBack {
+	states, votes := planner.States(observed), w.votesIn()
 	if w.Given.Again || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
 		return nil
 	}

@@ -24,7 +24,7 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 	if err := c.Delete(ctx, key); err != nil {
 		return nil, fmt.Errorf("cannot delete the CA key in %s: %w", cluster, err)
 	}
-	if err := awaitDeleted(ctx, p.w, cluster, key); err != nil {
+	if err := p.w.awaitDeleted(ctx, cluster, key); err != nil {
 		return nil, err
 	}
 	why, err := c.RemoveNamespace(ctx, name)
@@ -32,7 +32,7 @@ func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]str
 		why = kube.Unnamed(err).Error()
 	}
 	if why == "" {
-		return nil, awaitDeleted(ctx, p.w, cluster, namespaceRef(name))
+		return nil, p.w.awaitDeleted(ctx, cluster, namespaceRef(name))
 	}
 	return []string{fmt.Sprintf("%s: the CA key was deleted. Its namespace %s was not deleted: %s", cluster, name,
 		regions.OneLine(why))}, nil
@@ -50,7 +50,7 @@ func (p withdrawalPort) EndLeases(ctx context.Context, cluster, holder string) (
 			stays = append(stays, fmt.Sprintf("%s: Lease %s was not deleted, because it is held by %s", cluster, name, who(held)))
 		} else if err != nil {
 			return stays, fmt.Errorf("cannot delete Lease %s in %s: %w", name, cluster, err)
-		} else if err := awaitDeleted(ctx, p.w, cluster, leaseRef(scope.Namespace, name)); err != nil {
+		} else if err := p.w.awaitDeleted(ctx, cluster, leaseRef(scope.Namespace, name)); err != nil {
 			return stays, err
 		}
 	}
@@ -69,7 +69,7 @@ func (p withdrawalPort) EndAccess(ctx context.Context, cluster, leaver string) (
 				regions.OneLine(kube.Unnamed(err).Error())))
 		} else if err != nil {
 			return stays, fmt.Errorf("cannot delete %s in %s: %w", ref, cluster, err)
-		} else if err := awaitDeleted(ctx, p.w, cluster, ref); err != nil {
+		} else if err := p.w.awaitDeleted(ctx, cluster, ref); err != nil {
 			return stays, err
 		}
 	}
