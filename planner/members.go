@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -60,8 +61,8 @@ func QueryMembers(
 // MemberSources returns the replicas of one cluster to try, in order, for QueryMembers: the first ready one. A corruption alarm makes
 // every member unready, so if no pod is ready in any cluster, it returns all running ones.
 func MemberSources(how kustomize.Members, state regions.ClusterState, all []regions.ClusterState) []regions.ReplicaID {
-	if up := slices.IndexFunc(state.Pods, regions.PodState.Up); up >= 0 {
-		return []regions.ReplicaID{state.Pods[up].ID}
+	if id, found := replicas.FirstUp(state, replicas.WithPods(state)); found {
+		return []regions.ReplicaID{id}
 	}
 	hasReady := func(s regions.ClusterState) bool { return slices.ContainsFunc(s.Pods, regions.PodState.Up) }
 	if how.Recovery == nil || slices.ContainsFunc(all, hasReady) {

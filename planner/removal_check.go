@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
@@ -39,11 +40,10 @@ func CheckRemoval(
 	hook.Timeout = how.Checks.Timeout
 	result := RemovalCheck{Message: "no remaining replica is ready"}
 	for _, state := range in.states() {
-		at := slices.IndexFunc(state.Pods, func(p regions.PodState) bool { return p.Up() && !slices.Contains(targets, p.ID) })
-		if at < 0 {
+		id, found := replicas.FirstUp(state, replicas.WithPods(state, targets...))
+		if !found {
 			continue
 		}
-		id := state.Pods[at].ID
 		argv, err := hook.CommandForAll(HostNow(in.Topology, state, id), profile.SeedPort, members.IDs())
 		if err != nil {
 			return RemovalCheck{Message: err.Error()}

@@ -2,6 +2,8 @@
 package replicas
 
 import (
+	"slices"
+
 	"quorate.dev/quorate/regions"
 )
 
@@ -13,4 +15,25 @@ func IsStuck(set *regions.StatefulSetState, pod *regions.PodState) bool {
 		return false
 	}
 	return pod.Waiting != "" || pod.Revision != set.CurrentRevision
+}
+
+// FirstUp returns the first of the candidates whose pod is up.
+func FirstUp(state regions.ClusterState, candidates []regions.ReplicaID) (regions.ReplicaID, bool) {
+	for _, id := range candidates {
+		if pod := regions.FindPod(state, id); pod != nil && pod.Up() {
+			return id, true
+		}
+	}
+	return regions.ReplicaID{}, false
+}
+
+// WithPods returns the replicas that have a pod, in the order in which the pods are listed, without the excluded ones.
+func WithPods(state regions.ClusterState, excluded ...regions.ReplicaID) []regions.ReplicaID {
+	ids := make([]regions.ReplicaID, 0, len(state.Pods))
+	for _, pod := range state.Pods {
+		if !slices.Contains(excluded, pod.ID) {
+			ids = append(ids, pod.ID)
+		}
+	}
+	return ids
 }

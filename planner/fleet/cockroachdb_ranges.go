@@ -4,8 +4,6 @@ import (
 	"strconv"
 	"time"
 
-	"quorate.dev/quorate/kustomize/answers"
-	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -44,18 +42,4 @@ func (d *cockroachDB) unplaced() int {
 // countUnplaced answers the question for these ranges.
 func (d *cockroachDB) countUnplaced() rollout.ExecResult {
 	return rows("ranges", strconv.Itoa(d.unplaced()))
-}
-
-// askPlacement is what the database says of them, if a plan depends on it.
-func (f crew) askPlacement(in planner.Input) *regions.Placing {
-	hook := planner.PlacementAsks(in)
-	if hook == nil {
-		return nil
-	}
-	stdout, _ := f.played.printVoters(hook.Argv)
-	placing, err := answers.ReadPlacing(*hook, stdout)
-	if err != nil {
-		f.violation("cannot query the simulated database: %v", err)
-	}
-	return &placing
 }

@@ -26,6 +26,9 @@ type settings struct {
 	defaultDBDropped bool
 }
 
+// unknownStatement starts the error for a statement that the simulator does not implement.
+const unknownStatement = "ERROR: unknown statement: "
+
 // freshVoters is how many voters the data of a new database has.
 const freshVoters = 3
 
@@ -111,7 +114,7 @@ func (d *cockroachDB) fixed(id regions.ReplicaID, statement string) rollout.Exec
 		d.kept = ""
 		return rows("RESET CLUSTER SETTING")
 	}
-	return rollout.ExecResult{Stderr: "ERROR: unknown statement: " + statement, ExitCode: 1}
+	return rollout.ExecResult{Stderr: unknownStatement + statement, ExitCode: 1}
 }
 
 // finalize gives the data a version, which all replicas must run.

@@ -61,16 +61,13 @@ func (f *Fleet) Observe(in planner.Input) planner.Input {
 		f.want(in.Topology)
 		f.hasGate = in.Profile.Hooks.Gate != nil
 		f.container, f.unattended = in.Profile.Container, in.Profile.Hooks.Init == nil
-		in.Observed, in.Now, in.Replication = nil, f.now(), f.replication(in)
-		f.rules = in.Replication
+		in.Observed, in.Now, f.rules = nil, f.now(), f.replication(in)
 		for _, name := range f.names() {
 			in.Observed = append(in.Observed, f.clusters[name].observation(in.Desired[name]))
 		}
-		in.ConfigMaps = liveConfigMaps(f)
-		in = f.askMoves(withLeavers(f, in))
-		in.RemovalCheck = checkRemoval(f, in)
-		in.Quorum, in.Offers = f.database.askQuorum(in), f.askStorage(in)
-		in.Space, in.Placing = f.askSpace(in), crew{f}.askPlacement(in)
+		in.ConfigMaps, in.Replication = liveConfigMaps(f), f.queryReplication(in)
+		in = f.queryForPlan(f.askMoves(withLeavers(f, in)))
+		in.Offers = f.askStorage(in)
 		if in.Prechecks = nil; planner.NeedsPrecheck(in) {
 			in = withPrechecks(f, in, planner.Build)
 		}
@@ -91,7 +88,7 @@ func liveConfigMaps(f *Fleet) map[string][]map[string]any {
 	return out
 }
 
-// replication is what the database says about its voters; nothing before there is one.
+// replication returns the simulated database's actual replication rules, even while no query would succeed; nil before it exists.
 func (f *Fleet) replication(in planner.Input) []regions.Replication {
 	hook := answers.AsksVoters(in.Profile.Hooks)
 	if hook == nil {

@@ -177,7 +177,7 @@ func (c cut) answers(ctx context.Context, id regions.ReplicaID, hook kustomize.H
 	case result.ExitCode == commandNotFound:
 		return false, fmt.Errorf("pod %s has no %s executable", id, argv[0])
 	}
-	return result.Output().Succeeded(hook), nil
+	return result.Succeeded(hook), nil
 }
 
 // commandNotFound is the exit code for a program that an image lacks.

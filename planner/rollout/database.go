@@ -8,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/dbclient"
+	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -77,7 +80,7 @@ func (d database) askIDs(ctx context.Context, v view) []reportedID {
 // readID asks a replica for the database's own ID. If it does not tell, missing says what to wait for.
 func (d database) readID(ctx context.Context, id regions.ReplicaID) (clusterID, missing string) {
 	hook := d.Profile.Hooks.ClusterID
-	result, err := d.exec(ctx, id, hook.Command(d.dialled(id), d.Profile.SeedPort), hook.TimeoutDuration())
+	result, err := d.runHook(ctx, id, *hook)
 	if err != nil {
 		return "", fmt.Sprintf("%s to report its database cluster ID (%v)", id, err)
 	}
@@ -90,28 +93,36 @@ func (d database) readID(ctx context.Context, id regions.ReplicaID) (clusterID, 
 
 // firstUp is a cluster's first replica that is up.
 func firstUp(state regions.ClusterState) (regions.ReplicaID, bool) {
-	for _, id := range planner.Expected(state) {
-		if pod := planner.FindPod(state, id); pod != nil && pod.Up() {
-			return id, true
-		}
-	}
-	return regions.ReplicaID{}, false
+	return replicas.FirstUp(state, planner.Expected(state))
 }
 
 // exec runs a command in a replica's container, as argv, with its own deadline.
-func (d database) exec(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (ExecResult, error) {
-	ctx, cancel := d.Clock.WithTimeout(ctx, timeout)
-	defer cancel()
+func (d database) exec(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (answers.Output, error) {
+	return d.client().Run(ctx, id, argv, timeout)
+}
+
+// runHook runs one of the profile's commands in a replica, against the replica itself.
+func (d database) runHook(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) (answers.Output, error) {
+	return d.client().RunHook(ctx, dbclient.Pod{ID: id, Host: d.dialled(id)}, hook)
+}
+
+func (d database) client() dbclient.Client {
+	return dbclient.Client{Exec: d.execInPod, Topology: d.Topology, Port: d.Profile.SeedPort, Clock: d.Clock}
+}
+
+// execInPod sends a command through the Pods port, adding the database's cluster name if the command requires it.
+func (d database) execInPod(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error) {
 	if d.Profile.Members.ClusterName.RequiredBy(argv) {
 		seen, _ := d.fleet.look()
 		if planner.FindPod(seen.states[id.Cluster], id) == nil { // in the first step of a run, the watch may not have reported yet
 			if seen = d.observeAll(ctx, []string{id.Cluster}); seen.firstError() != nil {
-				return ExecResult{}, seen.firstError()
+				return answers.Output{}, seen.firstError()
 			}
 		}
 		argv = planner.WithClusterName(d.Profile, seen.states[id.Cluster], id, argv)
 	}
-	return d.Pods.Exec(ctx, id, argv)
+	result, err := d.Pods.Exec(ctx, id, argv)
+	return result.Output(), err
 }
 
 // dialled is the name by which a command in a replica's own container reaches the replica: the one that the running pod
@@ -185,7 +196,7 @@ func (d database) record(ctx context.Context, change func(*regions.DatabaseRecor
 // readMembership asks a replica which member it is and which one it follows.
 func (d database) readMembership(ctx context.Context, id regions.ReplicaID) (membership, error) {
 	ask := d.Profile.Hooks.Handover.Ask
-	result, err := d.exec(ctx, id, ask.Command(d.dialled(id), d.Profile.SeedPort), ask.TimeoutDuration())
+	result, err := d.runHook(ctx, id, ask.Hook)
 	if err != nil {
 		return membership{}, notYet(fmt.Sprintf("%s to report whether it is the leader (%v)", id, err))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"quorate.dev/quorate/internal/replicas"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -105,12 +106,7 @@ func (e *excused) counted(state regions.ClusterState) []regions.ReplicaID {
 
 // firstUp returns the first of those that is up.
 func (e *excused) firstUp(state regions.ClusterState) (regions.ReplicaID, bool) {
-	for _, id := range e.counted(state) {
-		if pod := planner.FindPod(state, id); pod != nil && pod.Up() {
-			return id, true
-		}
-	}
-	return regions.ReplicaID{}, false
+	return replicas.FirstUp(state, e.counted(state))
 }
 
 // restarts is the function of that name for the replicas that are not excused.

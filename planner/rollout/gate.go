@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/dbclient"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -183,25 +184,9 @@ func (g gate) askCluster(ctx context.Context, state regions.ClusterState) answer
 
 // askTables asks for all tables at once, so that they describe the same moment.
 func (g gate) askTables(ctx context.Context, id regions.ReplicaID) []answers.Output {
-	tables := g.Profile.Hooks.Gate.Tables
-	outputs := make([]answers.Output, len(tables))
-	group := g.Clock.Group()
-	for i, t := range tables {
-		group.Go(func() error {
-			outputs[i] = g.askTable(ctx, id, t)
-			return nil
-		})
-	}
-	_ = group.Wait() // each goroutine fills its own slot
-	return outputs
-}
-
-func (g gate) askTable(ctx context.Context, id regions.ReplicaID, t kustomize.Table) answers.Output {
-	result, err := g.database().exec(ctx, id, t.Command(g.database().dialled(id), g.Profile.SeedPort), t.TimeoutDuration())
-	if err != nil {
-		return answers.Output{Failure: err.Error()}
-	}
-	return result.Output()
+	db := g.database()
+	outputs, _ := db.client().HealthTables(ctx, dbclient.Pod{ID: id, Host: db.dialled(id)}, g.Profile.Hooks.Gate.Tables)
+	return outputs // each one includes its error
 }
 
 // exists tells whether the database has a gate, and has been initialised so that it can be asked.

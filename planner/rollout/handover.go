@@ -129,7 +129,7 @@ func (h handover) moveTo(ctx context.Context, seen view, to regions.ReplicaID, m
 	if err != nil {
 		return err
 	}
-	if !result.Output().Succeeded(move) {
+	if !result.Succeeded(move) {
 		return fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
 	}
 	h.emit(h.stepEvent(EventNote, h.step, detail))

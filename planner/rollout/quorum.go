@@ -8,7 +8,6 @@ import (
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/clock"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +23,7 @@ func (q quorum) mayServe(ctx context.Context) string {
 	running := q.withoutOwn(planner.MayRun(v.all()))
 	var said []answers.QuorumAnswer
 	if len(silent) == 0 && answers.KnowsQuorum(q.Profile.Hooks) {
-		said = AskQuorum(ctx, q.Clock, q.Profile.Hooks, running, q.ask)
+		said = q.database().client().Quorum(ctx, q.Profile.Hooks, running, q.ask)
 	}
 	return planner.MayServe(q.Profile, silent, running, said)
 }
@@ -42,34 +41,5 @@ func (q quorum) ask(ctx context.Context, id regions.ReplicaID, hook kustomize.Ho
 	if err != nil {
 		return answers.Unanswered(argv, reason(err))
 	}
-	return result.Output()
-}
-
-// AskQuorum asks replicas whether the database has a quorum, many at once and for answers.QuorumPatience at most. ask runs a hook in a
-// replica, which changes nothing there.
-func AskQuorum(ctx context.Context, by *clock.Clock, hooks kustomize.Hooks, replicas []regions.ReplicaID,
-	ask func(context.Context, regions.ReplicaID, kustomize.Hook) answers.Output,
-) []answers.QuorumAnswer {
-	ctx, cancel := by.WithTimeout(ctx, answers.QuorumPatience)
-	defer cancel()
-	said := make([]answers.QuorumAnswer, len(replicas))
-	group := by.Group()
-	group.SetLimit(answers.QuorumAtOnce)
-	for i, id := range replicas {
-		group.Go(func() error {
-			var outputs [2]answers.Output
-			both := by.Group()
-			for j, hook := range []*kustomize.Hook{hooks.Serves, hooks.NoQuorum} {
-				both.Go(func() error {
-					outputs[j] = ask(ctx, id, *hook)
-					return nil
-				})
-			}
-			_ = both.Wait() // each goroutine fills its own slot
-			said[i] = answers.ReadQuorum(hooks, id, outputs[0], outputs[1])
-			return nil
-		})
-	}
-	_ = group.Wait() // each goroutine fills its own slot
-	return said
+	return result
 }

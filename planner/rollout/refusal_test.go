@@ -3,6 +3,8 @@ package rollout
 import (
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/kustomize/answers"
 )
 
 // The last lines of CockroachDB only say that a command failed, and etcdctl logs before it speaks.
@@ -12,7 +14,7 @@ func TestARefusalSaysWhy(t *testing.T) {
 			"ERROR: Cannot decommission nodes.\nFailed running \"node decommission\"\n",
 		"too many learner members": "{\"level\":\"warn\"}\nError: etcdserver: too many learner members in cluster\n",
 	} {
-		got := refusal(ExecResult{Stdout: "id,is_live\n3,true\n", Stderr: stderr, ExitCode: 1})
+		got := refusal(answers.Output{Stdout: "id,is_live\n3,true\n", Stderr: stderr, ExitCode: 1})
 		if !strings.Contains(got, why) || strings.ContainsAny(got, "{\n") {
 			t.Errorf("got %q", got)
 		}

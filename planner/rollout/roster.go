@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -106,7 +107,7 @@ func (r roster) ask(ctx context.Context, id regions.ReplicaID) (regions.Database
 	}
 	watched, _ := r.fleet.look()
 	return planner.QueryMembers(r.Topology, how, func(hook kustomize.Hook) (string, error) {
-		result, err := r.database().exec(ctx, id, hook.Command(r.database().dialled(id), r.Profile.SeedPort), hook.TimeoutDuration())
+		result, err := r.database().runHook(ctx, id, hook)
 		if err == nil && result.ExitCode != 0 {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, refusal(result))
 		}
@@ -183,7 +184,7 @@ func (r roster) runIn(
 			return "", r.lock.gone()
 		case err != nil:
 			later = notYet(fmt.Sprintf("pod %s to accept the membership command (%s)", id, reason(err)))
-		case result.Output().Succeeded(hook):
+		case result.Succeeded(hook):
 			return result.Stdout, nil
 		case r.Profile.Members.Later(said):
 			later = notYet("the database to accept the membership change (" + refusal(result) + ")")
@@ -196,7 +197,7 @@ func (r roster) runIn(
 }
 
 // refusal returns why a command failed: the last lines that are meant for people. The very last one may only say that it did.
-func refusal(result ExecResult) string {
+func refusal(result answers.Output) string {
 	const shown = 3
 	var lines []string
 	for line := range strings.Lines(cmp.Or(strings.TrimSpace(result.Stderr), result.Stdout)) {

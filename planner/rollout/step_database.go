@@ -88,12 +88,11 @@ func (i initStep) refuse(state regions.ClusterState) error {
 
 func (i initStep) initialise(ctx context.Context) error {
 	hook := i.Profile.Hooks.Init
-	result, err := i.database().exec(ctx, i.target(), hook.Command(i.database().dialled(i.target()), i.Profile.SeedPort),
-		hook.TimeoutDuration())
+	result, err := i.database().runHook(ctx, i.target(), *hook)
 	if err != nil {
 		return fmt.Errorf("cannot initialise the database in pod %s: %w", i.target(), err)
 	}
-	if !result.Output().Succeeded(*hook) {
+	if !result.Succeeded(*hook) {
 		return fmt.Errorf("cannot initialise the database in pod %s: %s: exit code %d: %s", i.target(),
 			strings.Join(hook.Command(i.database().dialled(i.target()), i.Profile.SeedPort), " "), result.ExitCode,
 			firstLine(result.Stderr+result.Stdout))

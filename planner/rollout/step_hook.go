@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -24,7 +25,7 @@ var errNobodyUp = errors.New("no replica is ready")
 
 // anywhere runs a hook in the first replica that is up, in rollout order: its answer or its effect is the same in all.
 // about is what {target} stands for.
-func (d database) anywhere(ctx context.Context, v view, hook kustomize.Hook, about string) (ExecResult, error) {
+func (d database) anywhere(ctx context.Context, v view, hook kustomize.Hook, about string) (answers.Output, error) {
 	for _, cluster := range d.clusters() {
 		id, found := firstUp(v.states[cluster])
 		if !found {
@@ -32,11 +33,11 @@ func (d database) anywhere(ctx context.Context, v view, hook kustomize.Hook, abo
 		}
 		argv, err := hook.CommandFor(d.dialled(id), d.Profile.SeedPort, about)
 		if err != nil {
-			return ExecResult{}, err
+			return answers.Output{}, err
 		}
 		return d.exec(ctx, id, argv, hook.TimeoutDuration())
 	}
-	return ExecResult{}, errNobodyUp
+	return answers.Output{}, errNobodyUp
 }
 
 // ask runs a hook that changes nothing, for what it prints; an error says why there is no answer.
@@ -54,7 +55,7 @@ func (d database) change(ctx context.Context, v view, hook kustomize.Hook, about
 	if err != nil {
 		return fmt.Errorf("%s: %w", d.step.Summary, err)
 	}
-	if !result.Output().Succeeded(hook) {
+	if !result.Succeeded(hook) {
 		return fmt.Errorf("%s: the database rejected the command: exit code %d: %s", d.step.Summary, result.ExitCode,
 			firstLine(result.Stderr+result.Stdout))
 	}

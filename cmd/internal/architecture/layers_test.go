@@ -78,6 +78,7 @@ func layers() []layer {
 		{"planner/preflight", pure, []string{"regions", "regions/addresses"}},
 		{"planner/journal", engine, []string{"planner"}},
 		{"planner/clock", engine, nil},
+		{"internal/dbclient", engine, append(slices.Clone(core), "planner/clock")},
 		{"planner/rollout", engine, append(slices.Clone(core), "planner/clock", "planner/journal")},
 		{"planner/fleet", engine, append(slices.Clone(core), "kustomize/startup", "planner/clock", "planner/journal", "planner/rollout")},
 		{"planner/drill", engine, append(slices.Clone(core), "planner/journal", "planner/rollout", "planner/clock")},

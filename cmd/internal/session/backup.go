@@ -5,45 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/programs"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
 // backupPatience is how long the command of rollout.backupCommand may take.
 const backupPatience = time.Minute
 
-var errNobodyUp = errors.New("no ready replica is available to query")
-
-// askDataVersion asks the database for the version of its data, if the plan would run another release.
-func (w *Clusters) askDataVersion(ctx context.Context, observed []planner.Observation) {
-	w.Given.DataVersion = ""
-	if hook := planner.DowngradeAsks(w.Input(observed)); hook != nil && !w.Given.ReadOnly {
-		w.readDataVersion(ctx, observed, *hook)
-	}
-}
-
 // AskDataVersion asks the database for the version of its data, whatever is planned.
 func (w *Clusters) AskDataVersion(ctx context.Context, observed []planner.Observation) {
-	if how := w.Input(observed).Commands().Upgrade.Finalization; how != nil {
-		w.readDataVersion(ctx, observed, how.Version)
-	}
-}
-
-func (w *Clusters) readDataVersion(ctx context.Context, observed []planner.Observation, hook kustomize.Hook) {
-	stdout, err := w.askAnyReplica(ctx, observed, hook)
-	if err == nil {
-		w.Given.DataVersion, err = hook.Extract(stdout)
-	}
-	if err != nil {
-		w.Log.DebugContext(ctx, "could not query the database's data version", "err", err)
+	in := w.Input(observed)
+	if how := in.Commands().Upgrade.Finalization; how != nil {
+		w.Given.DataVersion = w.database().DataVersion(ctx, in, how.Version)
 	}
 }
 
@@ -100,7 +78,7 @@ func (w *Clusters) askLatestBackup(ctx context.Context, observed []planner.Obser
 		return time.Time{}, errors.New("the database profile has no command to find the latest backup. Set rollout.backupCommand in the " +
 			"topology")
 	}
-	stdout, err := w.askAnyReplica(ctx, observed, *hook)
+	stdout, err := w.database().QueryAny(ctx, w.Input(observed), *hook)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("cannot query the database: %w", err)
 	}
@@ -126,23 +104,4 @@ func (w *Clusters) runBackupCommand(ctx context.Context, argv []string) (time.Ti
 		return time.Time{}, fmt.Errorf("rollout.backupCommand %s: %w", argv[0], err)
 	}
 	return ended, nil
-}
-
-// askAnyReplica runs a command that changes nothing in the first replica that is up and answers. A database without a
-// quorum answers nowhere, so there is a time limit for all clusters together.
-func (w *Clusters) askAnyReplica(ctx context.Context, observed []planner.Observation, hook kustomize.Hook) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*askingPatience)
-	defer cancel()
-	err := errNobodyUp
-	for _, state := range planner.States(observed) {
-		up := slices.IndexFunc(state.Pods, regions.PodState.Up)
-		if up < 0 {
-			continue
-		}
-		var stdout string
-		if stdout, err = w.askDatabase(ctx, state, state.Pods[up].ID, hook); err == nil {
-			return stdout, nil
-		}
-	}
-	return "", err
 }

@@ -3,9 +3,7 @@ package session
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,39 +63,18 @@ func (w *Clusters) AskFullness(ctx context.Context, observed []planner.Observati
 func (w *Clusters) askSizes(ctx context.Context, hooks kustomize.Hooks, into *fullness.Heard) error {
 	var disksErr, membersErr error
 	if how := hooks.Stores; how != nil {
-		disksErr = w.askFigures(ctx, into.State, how.Show, func(stdout string) (err error) {
+		disksErr = w.database().StorageUsage(ctx, into.State, how.Show, func(stdout string) (err error) {
 			into.Disks, err = answers.ReadDisks(*how, stdout)
 			return err
 		})
 	}
 	if how := hooks.Space; how != nil {
-		membersErr = w.askFigures(ctx, into.State, how.Show, func(stdout string) (err error) {
+		membersErr = w.database().StorageUsage(ctx, into.State, how.Show, func(stdout string) (err error) {
 			into.Members, err = answers.ReadSpace(*how, stdout)
 			return err
 		})
 	}
 	return errors.Join(disksErr, membersErr)
-}
-
-// askFigures reads what a command prints, even if it fails: it may have left out only members that are down. The error is the same in
-// all clusters that have the same trouble.
-func (w *Clusters) askFigures(ctx context.Context, state regions.ClusterState, hook kustomize.Hook, read func(string) error) error {
-	up := slices.IndexFunc(state.Pods, regions.PodState.Up)
-	if up < 0 {
-		return errors.New("no ready replica is available to query")
-	}
-	stdout, err := w.askDatabase(ctx, state, state.Pods[up].ID, hook)
-	switch {
-	case mayNotAsk(err):
-		return errors.New("no permission to query the database (pods/exec)")
-	case err != nil && strings.TrimSpace(stdout) == "":
-		w.Log.DebugContext(ctx, "could not query the database's storage usage", "cluster", state.Cluster, "err", err)
-		return errors.New("the database query failed")
-	}
-	if err := read(stdout); err != nil {
-		return fmt.Errorf("could not parse the database's response: %w", err)
-	}
-	return nil
 }
 
 // askKubelets asks each node once on which a replica runs. After a refusal no more are asked.

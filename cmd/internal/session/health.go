@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -64,26 +63,11 @@ func judge(t *regions.Topology, gate kustomize.Gate, port int, states []regions.
 
 // askGate asks a replica that is up for every table of the gate. It returns nil if there is none, or if it may not be asked.
 func (w *Clusters) askGate(ctx context.Context, gate kustomize.Gate, state regions.ClusterState) *answers.Answer {
-	up := slices.IndexFunc(state.Pods, regions.PodState.Up)
-	if up < 0 {
+	pod, found := w.database().ReadyPod(state)
+	if !found {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askingPatience)
-	defer cancel()
-	id := state.Pods[up].ID
-	host := cmp.Or(planner.HostsNow(w.Topology, state)[id], planner.Host(w.Topology, id))
-	outputs, errs := make([]answers.Output, len(gate.Tables)), make([]error, len(gate.Tables))
-	var group sync.WaitGroup
-	for i, t := range gate.Tables {
-		group.Go(func() {
-			result, err := PodsPort{w}.Exec(ctx, id, t.Command(host, w.Profile.SeedPort))
-			outputs[i], errs[i] = result.Output(), err
-			if err != nil {
-				outputs[i].Failure = err.Error()
-			}
-		})
-	}
-	group.Wait()
+	outputs, errs := w.database().HealthTables(ctx, pod, gate.Tables)
 	if slices.ContainsFunc(errs, mayNotAsk) {
 		return nil
 	}

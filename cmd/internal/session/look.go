@@ -128,12 +128,7 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 		return w.Observe(ctx, compare) // the pod templates count the changes of the trusted authority, and their number is known only now
 	}
 	out = w.askMoves(ctx, out)
-	w.CheckRemoval(ctx, out)
-	w.askQuorum(ctx, out)
-	w.askObstacles(ctx, out)
-	w.askDataVersion(ctx, out)
-	w.askSpace(ctx, out)
-	w.askPlacement(ctx, out)
+	w.queryForPlan(ctx, out)
 	w.askOwnSecrets(ctx, out)
 	w.readConfigMaps(ctx, out)
 	w.askBackup(ctx, out)

@@ -119,14 +119,12 @@ func TestDatabaseIsAskedForItsQuorum(t *testing.T) {
 	t.Parallel()
 	const none = "ERROR: query execution canceled due to statement timeout\nSQLSTATE: 57014"
 	w, observed := clustersAt(t, podsOf(t, map[string]string{"bank-0": none, "bank-2": ""})), oneIsLeft()
-	w.askQuorum(t.Context(), observed)
-	got := w.Input(observed).Quorum
+	got := w.askQuorum(t.Context(), w.Input(observed))
 	assert.Equal(t, len(got), 3)
 	assert.DeepEqual(t, got[0], planner.QuorumAnswer{Replica: observed[0].State.Pods[0].ID})
 	assert.Assert(t, !got[1].Serves && got[1].Problem != "" && !strings.Contains(got[1].Problem, "--execute"), "%+v", got[1])
 	assert.Assert(t, got[2].Serves, "%+v", got[2])
 
 	w.Given.ReadOnly = true
-	w.askQuorum(t.Context(), observed)
-	assert.Equal(t, len(w.Input(observed).Quorum), 0, "a plan that only reads ran commands")
+	assert.Equal(t, len(w.askQuorum(t.Context(), w.Input(observed))), 0, "a plan that only reads ran commands")
 }

@@ -92,9 +92,7 @@ func (s *Session) WayOut(ctx context.Context, w *Clusters, observed []planner.Ob
 	}
 	defer back.CloseTunnels()
 	back.Given.ReadOnly, back.Given.PromptsForRemoval = false, true
-	back.askDataVersion(ctx, seen)
-	back.askSpace(ctx, seen)
-	if plan := planner.Build(back.Input(seen)); len(plan.Refusals) > 0 || plan.Empty() {
+	if plan := planner.Build(back.database().QueryVersionAndSpace(ctx, back.Input(seen))); len(plan.Refusals) > 0 || plan.Empty() {
 		return nil
 	}
 	return out

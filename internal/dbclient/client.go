@@ -1,0 +1,115 @@
+// Package dbclient runs a profile's commands in the pods of a database and parses their output. The CLI, the rollout engine and the
+// simulator all use it, each with its own Client.Exec.
+//
+// Start with Client in client.go. planning.go has the read-only queries whose results are part of a planner.Input.
+package dbclient
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"quorate.dev/quorate/internal/replicas"
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/planner/clock"
+	"quorate.dev/quorate/regions"
+)
+
+// Client runs commands in the database's pods.
+type Client struct {
+	// Exec runs a command in a replica's container. A non-zero exit code is not an error.
+	Exec     func(ctx context.Context, id regions.ReplicaID, argv []string) (answers.Output, error)
+	Topology *regions.Topology
+	// Port is the value of {port} in commands.
+	Port int
+	// Timeout replaces the timeouts that the profile sets for its commands, unless it is zero.
+	Timeout time.Duration
+	// Clock measures timeouts and starts goroutines; nil is the system clock.
+	Clock *clock.Clock
+	// Sequential runs one command at a time, in the caller's goroutine.
+	Sequential bool
+	// Forbidden reports whether an error of Exec means that the user lacks permission. The planning queries require it.
+	Forbidden func(error) bool
+	// OnError is called when a query fails that a plan can do without. The planning queries require it.
+	OnError func(ctx context.Context, query, cluster string, err error)
+}
+
+// Pod is a replica to run a command in, and the value of {host} for that command.
+type Pod struct {
+	ID   regions.ReplicaID
+	Host string
+}
+
+// PodOf returns a replica with the host name that its running pod advertises.
+func (c Client) PodOf(state regions.ClusterState, id regions.ReplicaID) Pod {
+	return Pod{id, planner.HostNow(c.Topology, state, id)}
+}
+
+// ReadyPod returns the cluster's first pod that is up.
+func (c Client) ReadyPod(state regions.ClusterState) (Pod, bool) {
+	id, found := replicas.FirstUp(state, replicas.WithPods(state))
+	if !found {
+		return Pod{}, false
+	}
+	return c.PodOf(state, id), true
+}
+
+// Run runs a command with the given timeout. An error is also recorded as the output's Failure.
+func (c Client) Run(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (answers.Output, error) {
+	ctx, cancel := c.Clock.WithTimeout(ctx, timeout)
+	defer cancel()
+	out, err := c.Exec(ctx, id, argv)
+	if err != nil {
+		out.Failure = err.Error()
+	}
+	return out, err
+}
+
+// RunHook runs one of the profile's commands.
+func (c Client) RunHook(ctx context.Context, pod Pod, hook kustomize.Hook) (answers.Output, error) {
+	return c.Run(ctx, pod.ID, hook.Command(pod.Host, c.Port), cmp.Or(c.Timeout, hook.TimeoutDuration()))
+}
+
+// HealthTables queries all tables of the health check at once, so that they describe the same moment. It returns an output and an error
+// for each table.
+func (c Client) HealthTables(ctx context.Context, pod Pod, tables []kustomize.Table) ([]answers.Output, []error) {
+	outputs, errs := make([]answers.Output, len(tables)), make([]error, len(tables))
+	c.each(len(tables), 0, func(i int) {
+		outputs[i], errs[i] = c.Run(ctx, pod.ID, tables[i].Command(pod.Host, c.Port), cmp.Or(c.Timeout, tables[i].TimeoutDuration()))
+	})
+	return outputs, errs
+}
+
+// Quorum checks in each replica whether the database has a quorum, for at most answers.QuorumPatience in total. run runs a read-only
+// command, and puts the reason for a failure into the output.
+func (c Client) Quorum(ctx context.Context, hooks kustomize.Hooks, ids []regions.ReplicaID,
+	run func(context.Context, regions.ReplicaID, kustomize.Hook) answers.Output,
+) []answers.QuorumAnswer {
+	ctx, cancel := c.Clock.WithTimeout(ctx, answers.QuorumPatience)
+	defer cancel()
+	results, checks := make([]answers.QuorumAnswer, len(ids)), []*kustomize.Hook{hooks.Serves, hooks.NoQuorum}
+	c.each(len(ids), answers.QuorumAtOnce, func(i int) {
+		var outputs [2]answers.Output
+		c.each(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })
+		results[i] = answers.ReadQuorum(hooks, ids[i], outputs[0], outputs[1])
+	})
+	return results
+}
+
+// each calls do for 0 to n-1 concurrently, and waits for all calls. A positive limit bounds the concurrency.
+func (c Client) each(n, limit int, do func(i int)) {
+	group := c.Clock.Group()
+	if limit > 0 {
+		group.SetLimit(limit)
+	}
+	for i := range n {
+		if c.Sequential {
+			do(i)
+		} else {
+			group.Go(func() error { do(i); return nil })
+		}
+	}
+	_ = group.Wait() // no call returns an error
+}

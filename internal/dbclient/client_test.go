@@ -1,0 +1,67 @@
+package dbclient
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
+	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
+)
+
+// clusterWith returns a cluster with one running pod for each readiness value.
+func clusterWith(name string, ready ...bool) planner.Observation {
+	state := regions.ClusterState{Cluster: name}
+	for i, r := range ready {
+		id := regions.ReplicaID{Cluster: name, Pool: "db", Ordinal: i}
+		state.Pods = append(state.Pods, regions.PodState{ID: id, Phase: "Running", Ready: r})
+	}
+	return planner.Observation{Cluster: name, State: state}
+}
+
+func TestQueryAnyTriesOneReadyPodPerCluster(t *testing.T) {
+	t.Parallel()
+	var tried []string
+	c := Client{Topology: &regions.Topology{}}
+	c.Exec = func(_ context.Context, id regions.ReplicaID, _ []string) (answers.Output, error) {
+		tried = append(tried, id.String())
+		if id.Cluster == "b" {
+			return answers.Output{Stderr: "no quorum\n", ExitCode: 1}, nil
+		}
+		return answers.Output{Stdout: id.Cluster}, nil
+	}
+	all := []planner.Observation{
+		clusterWith("a", false), clusterWith("b", false, true, true), clusterWith("c", true), clusterWith("d", true),
+	}
+	hook := kustomize.Hook{Argv: []string{"query"}}
+
+	stdout, err := c.QueryAny(t.Context(), planner.Input{Observed: all}, hook)
+	assert.NilError(t, err)
+	assert.Equal(t, stdout, "c")
+	assert.DeepEqual(t, tried, []string{"b/db-1", "c/db-0"})
+
+	_, err = c.QueryAny(t.Context(), planner.Input{Observed: all[:2]}, hook)
+	assert.Error(t, err, "b/db-1: exit code 1: no quorum")
+	_, err = c.QueryAny(t.Context(), planner.Input{Observed: all[:1]}, hook)
+	assert.ErrorIs(t, err, errNoReadyPod)
+}
+
+func TestClientTimeoutReplacesTheHookTimeout(t *testing.T) {
+	t.Parallel()
+	for timeout, want := range map[time.Duration]time.Duration{0: 3 * time.Hour, time.Hour: time.Hour} {
+		c := Client{Timeout: timeout, Exec: func(ctx context.Context, _ regions.ReplicaID, _ []string) (answers.Output, error) {
+			deadline, _ := ctx.Deadline()
+			assert.Equal(t, time.Until(deadline).Round(time.Hour), want)
+			return answers.Output{}, errors.New("connection lost")
+		}}
+		hook := kustomize.Hook{Argv: []string{"query"}, Timeout: "3h"}
+		out, err := c.RunHook(t.Context(), Pod{}, hook)
+		assert.Error(t, err, "connection lost")
+		assert.Assert(t, !out.Succeeded(hook))
+	}
+}
