@@ -81,10 +81,10 @@ func (v Votes) believe(r *KnownRun, told []teller, asked []string) {
 	end, by := agree(func(a, b RunRecord) bool {
 		return sameRun(a, run) && sameRun(b, run) && a.Outcome == b.Outcome && a.Untried == b.Untried
 	})
-	r.Ended, r.Outcome, r.Reason, r.Untried = end.Ended, end.Outcome, end.Reason, end.Untried
 	if !v.Most(by) { // some do not know yet how it ended
-		r.Ended, r.Outcome, r.Reason, r.Untried, r.Unheard = merged.Ended, merged.Outcome, merged.Reason, merged.Untried, true
+		end, r.Unheard = merged, true
 	}
+	r.Ended, r.Outcome, r.Reason, r.Silence, r.Untried = end.Ended, end.Outcome, end.Reason, end.Silence, end.Untried
 }
 
 // sameRun reports whether two clusters have the same run on record, even if one of them knows more about its progress.

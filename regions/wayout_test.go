@@ -79,3 +79,27 @@ func (p *past) silence() {
 	p.record.Runs, err = p.record.Runs.With(runs[0])
 	assert.NilError(p.t, err)
 }
+
+// A cluster that became unreachable during a run keeps a stale record of it, which must not hide why the run failed.
+func TestNoRollbackIsSuggestedAfterUnreachableCluster(t *testing.T) {
+	t.Parallel()
+	v := versions(t)
+	stale, current := past{t: t}, past{t: t}
+	stale.run(v(1), OutcomeDone, "")
+	stale.run(v(2), "", "")
+	current.run(v(1), OutcomeDone, "")
+	current.run(v(2), OutcomeFailed, "")
+	current.silence()
+	stale.record.Exists, current.record.Exists = true, true
+	for name, records := range map[string][]Record{
+		"a majority recorded the failure":  {stale.record, current.record, current.record},
+		"no majority agrees on an outcome": {stale.record, current.record, {}},
+	} {
+		votes, states := voters(records...)
+		runs, err := votes.Runs(states, time.Unix(100, 0))
+		assert.NilError(t, err)
+		assert.Check(t, runs[0].Outcome == OutcomeFailed && runs[0].Silence, name)
+		out, _ := votes.WayOut(states, "of "+image(v(2)), time.Unix(100, 0))
+		assert.Check(t, out == nil, name)
+	}
+}
