@@ -175,9 +175,11 @@ func (r *Renewal) store(ctx context.Context) error {
 		if !errors.Is(err, ErrChanged) {
 			return err
 		}
-		if r.known, err = r.own.readCredentials(ctx, scope); err != nil {
+		latest, err := r.own.readCredentials(ctx, scope)
+		if err != nil {
 			return err
 		}
+		r.known = latest
 		if r.forget(r.known); len(r.pending) == 0 {
 			return nil
 		}

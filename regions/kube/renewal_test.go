@@ -37,6 +37,8 @@ type keeper struct {
 	refuses int // this many writes meet a Secret that has changed meanwhile
 	down    bool
 	expires time.Time // of the tokens to give
+
+	downAfterConflict bool // the local cluster becomes unavailable after it rejects a write
 }
 
 func (k *keeper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -78,6 +80,7 @@ func (k *keeper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if json.NewDecoder(r.Body).Decode(&object) != nil ||
 			object["metadata"].(map[string]any)["resourceVersion"] != fmt.Sprint(k.version) || k.refuses > 0 {
 			k.refuses--
+			k.down = k.downAfterConflict
 			k.version++
 			status(http.StatusConflict, "Conflict")
 			return
@@ -239,6 +242,24 @@ func TestRenewalWithoutItsOwnCluster(t *testing.T) {
 	r.look(t)
 	if token, _ := r.stored(t); token != "token-1" || len(r.given) != 1 {
 		t.Errorf("the Secret has %s; given %q", token, r.given)
+	}
+}
+
+// TestRenewalContinuesAfterFailedReread: tokens are still renewed if the local cluster fails between a conflict and the next read.
+func TestRenewalContinuesAfterFailedReread(t *testing.T) {
+	t.Parallel()
+	r := newRenewing(t)
+	r.refuses, r.downAfterConflict = 1, true
+	for want := 1; want <= 2; want++ {
+		r.now, r.expires = r.now.Add(40*renewalDay), r.now.Add(130*renewalDay)
+		if err := r.Look(t.Context()); err == nil || len(r.given) != want {
+			t.Fatalf("renewal %d: error %v, issued tokens %q", want, err, r.given)
+		}
+	}
+	r.down = false
+	r.look(t)
+	if token, _ := r.stored(t); token != "token-2" {
+		t.Errorf("the Secret has %s, want token-2", token)
 	}
 }
 
