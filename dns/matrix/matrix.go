@@ -177,7 +177,7 @@ func (m *Matrix) round(ctx context.Context, pending map[[2]int]bool) {
 	for v := range m.asked {
 		vantages.Go(func() {
 			var group errgroup.Group
-			group.SetLimit(m.asked[v].Parallel)
+			group.SetLimit(max(1, m.asked[v].Parallel))
 			for n := range m.Names {
 				if pending[[2]int{v, n}] {
 					group.Go(func() error { m.askOne(ctx, v, n); return nil })
@@ -229,7 +229,7 @@ func (o *voice) miss(n int, why string) {
 }
 
 // gone tells that a vantage does not answer any more in this round; the caller holds mu.
-func (m *Matrix) gone(v int) bool { return m.voices[v].silent >= m.asked[v].Parallel }
+func (m *Matrix) gone(v int) bool { return m.voices[v].silent >= max(1, m.asked[v].Parallel) }
 
 // cannot is why nothing can be asked at a vantage; empty where it answers.
 func (m *Matrix) cannot(v int) string {

@@ -251,3 +251,13 @@ func TestMatrixAwaits(t *testing.T) {
 	m := &Matrix{asked: []Vantage{{Label: "authority 10.0.0.53:53"}, {Label: "inside use1"}}, Names: make([]Question, 21)}
 	golden.Assert(t, m.Awaits(0)+"\n"+m.Awaits(30*time.Second)+"\n", "awaits.golden")
 }
+
+func TestParallelDefaultsToOne(t *testing.T) {
+	t.Parallel()
+	for _, parallel := range []int{0, -1} {
+		doc := asked(t, 0, answers(FromAuthority, "a", parallel, func(Question) ([]string, error, bool) { return nil, nil, false }))
+		if doc.Wrong() || !doc.Asked() {
+			t.Errorf("Parallel %d: %+v", parallel, doc)
+		}
+	}
+}

@@ -153,7 +153,7 @@ const (
 // Vantage is one place that names are asked for at.
 type Vantage struct {
 	Kind, Label string
-	Parallel    int // how many names may be asked for at once
+	Parallel    int // maximum number of concurrent queries; values below 1 mean 1
 	// Ask gives the sorted values that are told there, or why there are none. Its error is ErrCannotAsk where no answer came.
 	Ask func(ctx context.Context, q Question) ([]string, error)
 	// Asks tells whether there is any sense in a question there; nil: in all of them.
