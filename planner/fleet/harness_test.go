@@ -213,7 +213,7 @@ func (f *fleet) tail() string {
 		}
 		lines = lines[max(0, len(lines)-60):]
 	}
-	return fmt.Sprintf("seed %d (QUORATE_SEED=%d go test -run TestRandomHistories ./planner/rollout, where it is a random history)\n%s",
+	return fmt.Sprintf("seed %d (QUORATE_SEED=%d go test -run TestRandomHistories ./planner/fleet, where it is a random history)\n%s",
 		f.opts.seed, f.opts.seed, strings.Join(lines, "\n"))
 }
 
