@@ -72,3 +72,12 @@ func TestExpansionRefuses(t *testing.T) {
 		}
 	}
 }
+
+// Templates cannot call methods, so the error for an unknown name must not suggest that they can.
+func TestExpansionReportsUnknownFieldOrKey(t *testing.T) {
+	for _, v := range []any{values{}, map[string]int{}} {
+		if _, err := member(v, []string{"Missing"}); err == nil || !strings.HasSuffix(err.Error(), "has no field or key Missing") {
+			t.Errorf("%T: %v", v, err)
+		}
+	}
+}

@@ -65,7 +65,7 @@ func member(v any, names []string) (any, error) {
 		default: // nothing else has members
 		}
 		if !found.IsValid() {
-			return nil, fmt.Errorf("type %T has no field or method %s", v, name)
+			return nil, fmt.Errorf("type %T has no field or key %s", v, name)
 		}
 		v = found.Interface()
 	}
