@@ -26,9 +26,6 @@ type inClusterOptions struct {
 
 // dnsServeInCluster serves until it is interrupted.
 func (a serveCmd) dnsServeInCluster(ctx context.Context, o inClusterOptions) error {
-	if err := o.flagProblems(); err != nil {
-		return failure.Advise(failure.Invalid(err), "fix the flags; see `quorate dns serve --help`")
-	}
 	t, err := a.declareInside(ctx)
 	if err != nil {
 		return err
