@@ -27,7 +27,7 @@ func TestAdviceAfterDeniedRetention(t *testing.T) {
 				f.mustApply(w.with(3, 2, 1), "install")
 				c := f.prepare(w, "denied")
 				allow := f.denyAfterPlanning(rule)
-				assert.Assert(t, strings.HasPrefix(f.failsWith(c), "run `quorate apply --keep-pvc-names`"))
+				assert.Assert(t, strings.HasSuffix(f.failsWith(c), "run `quorate apply --keep-pvc-names`"))
 				in := f.input(w, "finish")
 				in.LeaveClaims = true
 				f.do(func() { in = withPrechecks(f.Fleet, in, planner.Build) })

@@ -50,7 +50,7 @@ func TestRollbackWhileSpreading(t *testing.T) {
 			way, _ := regions.LatestTopology(states(f.input(w.from, "look")), f.now())
 			f.killedWhen(f.prepare(w.to, "spread"), f.renamedAt(renamed))
 			_, err := regions.FindWayBack(states(f.input(w.to, "look")), "", f.now())
-			assert.ErrorContains(f.t, err, "would be run "+way.To.ID)
+			assert.ErrorContains(f.t, err, "run "+way.To.ID+" is the candidate")
 			return way.To.ID
 		}
 		all[name+" while they are renamed"] = func(f *fleet) {

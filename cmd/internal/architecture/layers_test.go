@@ -142,7 +142,7 @@ func doors() []door {
 		{"github.com/spf13/cobra", commands, "only cmd has a command line"},
 		{
 			"testing", []string{
-				"dns/dnstest/...", "planner/*", "planner/rollout/*", "cmd/internal/e2e/...",
+				"dns/dnstest/...", "planner/*", "planner/rollout/*", "cmd/internal/e2e/...", "internal/sampling",
 			}, "only packages for tests know that they are tested",
 		},
 	}
