@@ -120,9 +120,9 @@ func (r *besideReader) directory(dir string) error {
 	return fs.WalkDir(r.root, dir, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			return misnamed("directory " + dir + " not found in the topology's directory")
+			return misnamed("directory \"" + dir + "\" not found in the topology's directory")
 		case err != nil:
-			return fmt.Errorf("cannot read %s: %w", dir, err)
+			return fmt.Errorf("cannot read directory \"%s\": %w", dir, err)
 		case d.IsDir() && d.Name() == ".git":
 			return fs.SkipDir
 		case d.IsDir() || d.Name() == ".git" || r.linksToDirectory(name, d): // a mounted ConfigMap has a link to its present files

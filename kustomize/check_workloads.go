@@ -98,8 +98,8 @@ func checkContainers(template map[string]any, claims []map[string]any) []error {
 		seen[name] = true
 		for _, mount := range listOf(container, "volumeMounts") {
 			if !volumes[mount["name"]] {
-				errs = append(errs, fmt.Errorf("container %v mounts volume %v, which the pod template does not define: add the volume, "+
-					"or correct the name", name, mount["name"]))
+				errs = append(errs, fmt.Errorf("container \"%v\" mounts volume \"%v\", which the pod template does not define: add the "+
+					"volume, or correct the name", name, mount["name"]))
 			}
 		}
 		errs = append(errs, checkImage(name, container["image"]), checkDashes(name, container))

@@ -39,10 +39,10 @@ func (r *besideReader) kustomization(dir string) error {
 	}
 	file := kustomizationIn(r.files, dir)
 	if _, isChart := r.files[path.Join(dir, helmChartFile)]; isChart && file == "" {
-		return fmt.Errorf("%s is a Helm chart; %s instead", dir, helmAdvice)
+		return fmt.Errorf("directory \"%s\" is a Helm chart; %s instead", dir, helmAdvice)
 	}
 	if file == "" {
-		return misnamed(dir + " has no kustomization.yaml")
+		return misnamed("directory \"" + dir + "\" has no kustomization.yaml")
 	}
 	root, err := r.mapping(file)
 	if err != nil {

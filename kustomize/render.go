@@ -206,7 +206,7 @@ func userBaseProblems(t *regions.Topology, base fs.FS) []error {
 	s := t.Spec
 	switch {
 	case base == nil && s.Base != "":
-		errs = append(errs, fmt.Errorf("spec.base: directory %s not found", s.Base))
+		errs = append(errs, fmt.Errorf("spec.base: directory \"%s\" not found", s.Base))
 	case base == nil:
 		errs = append(errs, fmt.Errorf("spec.base is missing, and profile \"%s\" has no built-in manifests. Set spec.base to your "+
 			"kustomize directory", s.Profile))

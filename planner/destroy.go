@@ -83,8 +83,8 @@ func refuseDestroy(pic *picture, d *draft, data bool) {
 		if p.live != nil && p.live.TakesClaims && !data {
 			d.refuse(Refusal{
 				Code: "volumes-go", Cluster: p.site.name,
-				Message: fmt.Sprintf("%s: deleting StatefulSet %s would also delete its PVCs "+
-					"(persistentVolumeClaimRetentionPolicy.whenDeleted)", p.site.name, p.name),
+				Message: fmt.Sprintf("%s: cannot uninstall the database and keep its data: deleting StatefulSet %s would also delete "+
+					"its PVCs (persistentVolumeClaimRetentionPolicy.whenDeleted)", p.site.name, p.name),
 				Hint: "to keep the data, set whenDeleted to Retain and run `quorate apply` first. To delete the data too, run `quorate " +
 					"destroy --delete-data " + d.plan.Deployment + "`",
 			})

@@ -103,7 +103,8 @@ func keepDisks(pic *picture, d *draft) {
 		case len(ids) == 0 || pic.LoseDisk != (regions.ReplicaID{}) || d.plan.Destroys:
 		case taken[s.name] || away:
 			d.refuse(Refusal{
-				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". This plan would terminate some of these pods",
+				Code: codeDiskGoes, Cluster: s.name, Message: "cannot run this plan, because it would terminate pods whose volumes are " +
+					"at risk: " + s.goingText(ids),
 				Hint: pic.volumeAtRiskHint(s, ids),
 			})
 		default:
@@ -143,7 +144,7 @@ func (s *site) goingText(ids []regions.ReplicaID) string {
 	var going, lost []string
 	for _, id := range ids {
 		for _, c := range regions.GoingClaims(s.state, id) {
-			text := fmt.Sprintf("%s (%s)", id, c.Name)
+			text := fmt.Sprintf("PVC %s of pod %s", c.Name, id)
 			if c.Terminating {
 				going = append(going, text)
 			} else {
@@ -153,35 +154,35 @@ func (s *site) goingText(ids []regions.ReplicaID) string {
 	}
 	var out []string
 	if len(going) > 0 {
-		out = append(out, "PVCs of running pods are being deleted, and each replica loses its volume as soon as its pod terminates: "+
-			strings.Join(going, ", "))
+		out = append(out, strings.Join(going, ", ")+" will be deleted as soon as the pod terminates (the deletion is already pending)")
 	}
 	if len(lost) > 0 {
-		out = append(out, "the PVs of these PVCs are lost, so the pods cannot be recreated once they terminate: "+strings.Join(lost, ", "))
+		out = append(out, "the PV is lost for "+strings.Join(lost, ", ")+", so a terminated pod cannot be recreated")
 	}
-	return s.name + ": " + strings.Join(out, "; ")
+	return strings.Join(out, "; ")
 }
 
 // volumeAtRiskHint explains how to move the replicas to new volumes, one at a time.
 func (pic *picture) volumeAtRiskHint(s *site, ids []regions.ReplicaID) string {
 	var steps []string
 	if volumes := s.volumesToKeep(ids); len(volumes) > 0 {
-		steps = append(steps, "protect the PVs from deletion: `"+retainCommand(s, volumes)+"`")
+		steps = append(steps, "retain the PVs, so that their data survives the deletion of the PVCs: `"+retainCommand(s, volumes)+"`")
 	}
 	next := ids[len(ids)-1] // updates go from the highest number down
 	if pic.Topology.DeclaresMembers() {
-		return strings.Join(append(steps, fmt.Sprintf("set %s in the topology and run `quorate replace %s` (%s members cannot rejoin "+
-			"with an empty volume)", dynamicLine, next, pic.Profile.Name)), "; then ")
+		return strings.Join(append(steps, fmt.Sprintf("set %s in the topology, and run `quorate replace %s` to add the replica as a new "+
+			"member. Existing %s members cannot rejoin with an empty volume", dynamicLine, next, pic.Profile.Name)), ". Then ")
 	}
 	if pic.Topology.ListsMembers() {
-		return "replace the replicas one at a time, which retains any remaining PV: `quorate replace " + next.String() + "`"
+		return "move the replicas to new volumes, one at a time: `quorate replace " + next.String() + "`. Any remaining PV is retained"
 	}
 	if claim := lostClaim(s.state, next); claim != "" {
-		steps = append(steps, "delete the lost PVC: `"+deleteClaimCommand(s, claim)+"`")
+		steps = append(steps, "delete the lost PVC, so that the StatefulSet can create a new one: `"+deleteClaimCommand(s, claim)+"`")
 	}
-	steps = append(steps, "restart one replica at a time with an empty volume, waiting for its data to be re-replicated before the "+
-		"next: `quorate apply --discard-volume "+next.String()+"`")
-	return strings.Join(steps, "; then ")
+	steps = append(steps, "restart each affected replica with a new, empty volume, so that it can copy its data from the other "+
+		"replicas: `quorate apply --discard-volume "+next.String()+"`. Wait until its data is re-replicated before you restart the next "+
+		"replica")
+	return strings.Join(steps, ". Then ")
 }
 
 // volumesToKeep returns the volumes that would be deleted with the claims of these replicas, as far as is known.
@@ -247,8 +248,8 @@ func refuseDestroyedDisks(pic *picture, d *draft) {
 		})
 		if len(ids) > 0 {
 			d.refuse(Refusal{
-				Code: codeDiskGoes, Cluster: s.name, Message: s.goingText(ids) + ". `quorate destroy` terminates all pods, so this data " +
-					"would be lost",
+				Code: codeDiskGoes, Cluster: s.name, Message: "cannot uninstall the database and keep its data, because `quorate " +
+					"destroy` terminates all pods: " + s.goingText(ids),
 				Hint: pic.volumeAtRiskHint(s, ids) + ". To uninstall the database and delete all of its data, run `quorate destroy " +
 					"--delete-data " +
 					d.plan.Deployment + "` instead",

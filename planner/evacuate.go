@@ -113,9 +113,9 @@ func refuseLostVolumes(pic *picture, d *draft, region string) {
 			if set.DropsClaims {
 				d.refuse(Refusal{
 					Code: "volumes-go", Cluster: s.name,
-					Message: fmt.Sprintf("%s: scaling down StatefulSet %s would delete its PVCs "+
+					Message: fmt.Sprintf("%s: cannot evacuate the region: scaling down StatefulSet %s would delete its PVCs "+
 						"(persistentVolumeClaimRetentionPolicy.whenScaled)", s.name, set.Name),
-					Hint: "set whenScaled to Retain and apply that change first",
+					Hint: "to keep the PVCs, set whenScaled to Retain and apply that change first",
 				})
 			}
 		}

@@ -36,8 +36,8 @@ func (pic *picture) shrinkOrClassChangeRefusals(s *site) []Refusal {
 	refusal := Refusal{Code: "other-disks", Cluster: s.name}
 	switch class, large := s.volumes(regions.OtherClass), s.volumes(regions.TooLarge); {
 	case len(class) > 0:
-		refusal.Message = fmt.Sprintf("%s: the topology sets StorageClass %s, but %s in StorageClass %s. The class of an existing "+
-			"volume cannot change", s.name, class[0].Want.Class, claimsAre(class), regions.InLine(class[0].Claim.Class))
+		refusal.Message = fmt.Sprintf("%s: the topology sets StorageClass \"%s\", but %s in StorageClass \"%s\". The class of an "+
+			"existing volume cannot change", s.name, class[0].Want.Class, claimsAre(class), regions.InLine(class[0].Claim.Class))
 		refusal.Hint = "restore the previous StorageClass in the topology. Alternatively, " + newDisksWay
 	case len(large) > 0:
 		refusal.Message = fmt.Sprintf("%s: the topology sets the volume size to %s, but %s larger (up to %s): volumes cannot shrink",
@@ -147,7 +147,7 @@ func refuseUnknownClass(pic *picture, d *draft, s *site) {
 	for _, v := range s.volumes(regions.OtherClass) {
 		if classes != nil && !slices.Contains(classes, v.Want.Class) {
 			d.refuse(Refusal{
-				Code: "no-such-class", Cluster: s.name, Message: fmt.Sprintf("%s has no StorageClass %s", s.name, v.Want.Class),
+				Code: "no-such-class", Cluster: s.name, Message: fmt.Sprintf("%s has no StorageClass \"%s\"", s.name, v.Want.Class),
 				Hint: "use one of the cluster's StorageClasses: " + regions.InLine(strings.Join(classes, ", ")),
 			})
 			return

@@ -62,9 +62,10 @@ func refuseLeftClaims(pic *picture, d *draft, s *site) {
 		}
 		d.refuse(Refusal{
 			Code: "claim-left", Cluster: s.name,
-			Message: fmt.Sprintf("%s would reuse PVC %s, which holds the data of a member that was permanently removed from %s",
-				kept.Replica, claim, pic.Topology.Metadata.Name),
-			Hint: "delete that PVC first: quorate volumes delete " + ShellWord(s.name+"/"+claim),
+			Message: fmt.Sprintf("cannot add %s: it would reuse PVC %s, which holds the data of a member that was permanently removed "+
+				"from %s", kept.Replica, claim, pic.Topology.Metadata.Name),
+			Hint: "to let the replica start with an empty volume, delete that PVC first: quorate volumes delete " + ShellWord(s.name+
+				"/"+claim),
 		})
 	}
 }

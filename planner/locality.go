@@ -72,7 +72,7 @@ func checkZoneCopy(d *draft, s *site) {
 			Hint: "enable the feature gate and the admission plugin in the API server, or " + s.otherLocality(),
 		})
 	case state.ZoneCopyUnknown != "":
-		d.note(fmt.Sprintf("%s: cannot determine whether the API server copies node zone labels to pods (%s). Kubernetes %s and later "+
+		d.note(fmt.Sprintf("%s: cannot determine whether the API server copies node zone labels to pods: %s. Kubernetes %s and later "+
 			"copies them, unless feature gate PodTopologyLabelsAdmission is disabled", s.name, state.ZoneCopyUnknown,
 			regions.ZoneCopyVersion))
 	}

@@ -117,8 +117,8 @@ func refuseLosing(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	case pic.Topology.ListsMembers():
 		d.refuse(Refusal{
 			Code: "member-lost-its-data", Cluster: s.name,
-			Message: fmt.Sprintf("%s: %s members cannot rejoin with an empty volume, because they would vote again under their old "+
-				"member ID", id, pic.Profile.Name),
+			Message: fmt.Sprintf("cannot discard the volume of %s: %s members cannot rejoin with an empty volume, because they would "+
+				"vote again under their old member ID", id, pic.Profile.Name),
 			Hint: pic.volumeAtRiskHint(s, []regions.ReplicaID{id}),
 		})
 	case claim != "":
@@ -130,8 +130,9 @@ func refuseLosing(pic *picture, d *draft, s *site, id regions.ReplicaID) {
 	case len(deletes) > 0:
 		d.refuse(Refusal{
 			Code: "volume-not-kept", Cluster: s.name,
-			Message: fmt.Sprintf("%s: PV %s would be deleted with its PVC, and its data could not be recovered", id, deletes[0].Volume),
-			Hint:    "retain the PV first: `" + retainCommand(s, kept) + "`; then re-run the command",
+			Message: fmt.Sprintf("cannot discard the volume of %s yet: PV %s would be deleted with its PVC, and its data could not be "+
+				"recovered", id, deletes[0].Volume),
+			Hint: "to keep a copy of the data, retain the PV first: `" + retainCommand(s, kept) + "`. Then re-run the command",
 		})
 	case len(kept) > 0:
 		d.note("no permission to read PVs, so quorate cannot check that this replica's PV is retained. Before you continue, run `" +

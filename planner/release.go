@@ -33,8 +33,9 @@ func handBack(pic *picture, d *draft, p *pool) {
 	case p.live == nil || !pic.initialised:
 		d.refuse(Refusal{
 			Code: "not-installed", Cluster: name,
-			Message: fmt.Sprintf("%s: StatefulSet %s is not installed yet", name, p.name),
-			Hint:    "finish the installation first: quorate apply",
+			Message: fmt.Sprintf("%s: cannot release the rolling-update partition, because StatefulSet %s is not installed yet", name,
+				p.name),
+			Hint: "finish the installation first: quorate apply",
 		})
 		return
 	case p.released():
@@ -44,14 +45,15 @@ func handBack(pic *picture, d *draft, p *pool) {
 		ids := s.atRisk()
 		d.refuse(Refusal{
 			Code: codeDiskGoes, Cluster: name, Hint: pic.volumeAtRiskHint(s, ids),
-			Message: s.goingText(ids) + ". After `quorate release`, Kubernetes would restart these pods whenever the pod template changes",
+			Message: "cannot release the rolling-update partition, because Kubernetes could then restart pods whose volumes are at " +
+				"risk: " + s.goingText(ids),
 		})
 		return
 	case p.poolPendingUpdateReason() != "":
 		d.refuse(Refusal{
 			Code: "update-pending", Cluster: name,
-			Message: fmt.Sprintf("%s: %s. Releasing the rolling-update partition would restart pods immediately, even if other replicas "+
-				"are down", name, p.poolPendingUpdateReason()),
+			Message: fmt.Sprintf("%s: cannot release the rolling-update partition, because %s. Kubernetes would restart pods "+
+				"immediately, even if other replicas are down", name, p.poolPendingUpdateReason()),
 			Hint: "finish the update first: quorate apply",
 		})
 		return

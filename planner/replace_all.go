@@ -139,7 +139,8 @@ func refuseNoNewDisks(pic *picture, d *draft, due []replacement) {
 		if used, size := r.used(), r.newSize(); size > 0 && used > size {
 			d.refuse(Refusal{
 				Code: "no-room", Cluster: r.id().Cluster, Hint: "set a larger volume size in the topology",
-				Message: fmt.Sprintf("%s has %s of data, but its new volume would hold only %s", r.id(), gigabytes(used), gigabytes(size)),
+				Message: fmt.Sprintf("cannot replace %s: it has %s of data, but its new volume would hold only %s", r.id(),
+					gigabytes(used), gigabytes(size)),
 			})
 			return
 		}

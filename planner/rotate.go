@@ -51,8 +51,8 @@ func RefuseRotation(in Input, rotation Rotation) *Plan {
 			plan.comeBack()+", then re-run the command"
 	}
 	if in.Profile.Certificates.TrustedAtStart && rotation != RotateCertificates && len(plan.DisksAtRisk) > 0 {
-		message, hint = "certificate rotation restarts all replicas. These replicas would lose their volumes in a restart, because "+
-			"their PVCs are terminating or lost: "+joinIDs(plan.DisksAtRisk),
+		message, hint = "cannot rotate the certificates, because the rotation restarts all replicas. These replicas would lose their "+
+			"volumes in a restart, because their PVCs are terminating or lost: "+joinIDs(plan.DisksAtRisk),
 			"run `quorate plan` and follow its notes"
 	}
 	if message == "" {

@@ -27,7 +27,7 @@ func checkCertificateRotators(pic *picture, d *draft) {
 	rotator := pic.Profile.Running.Spread.Rotator
 	for _, s := range pic.sites {
 		if why := pic.OwnSecrets.CronJobErrors[s.name]; why != "" && pic.spreading {
-			d.note(fmt.Sprintf("%s: could not check for CronJobs that rotate the certificates (%s); `quorate rbac --mode apply` prints "+
+			d.note(fmt.Sprintf("%s: could not check for CronJobs that rotate the certificates: %s. `quorate rbac --mode apply` prints "+
 				"the permission to list them", s.name, regions.OneLine(why)))
 		}
 		var names []string

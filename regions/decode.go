@@ -160,7 +160,8 @@ func (d *decoder) scalar(n *yaml.Node, into reflect.Value, path string) {
 		}
 		into.SetInt(number)
 	default:
-		panic(fmt.Sprintf("cannot decode topology field %s: unsupported Go kind %s", path, into.Kind()))
+		panic(fmt.Sprintf("internal error: cannot decode topology field %s: unsupported Go kind %s. Report this bug in quorate", path,
+			into.Kind()))
 	}
 }
 

@@ -56,7 +56,8 @@ func (a Answer) Prove(wanted ...netip.Addr) error {
 	want = slices.Compact(want)
 	switch {
 	case len(want) == 0:
-		return errors.New("cannot verify the DNS record: no expected IP address was given")
+		return errors.New("internal error: cannot verify the DNS record, because no expected IP address was given. Report this bug in " +
+			"quorate")
 	case a.Rcode != "NOERROR":
 		return fmt.Errorf("the DNS server returned %s, expected %s", a.Rcode, list(want))
 	case !a.Authoritative:

@@ -30,7 +30,8 @@ func encode(zone string, at int, set dns.ChangeSet) (*item, error) {
 	for _, c := range set.Changes {
 		c.Name = dns.Canonical(c.Name)
 		if !set.Belongs(c.Name) {
-			return nil, fmt.Errorf("invalid DNS update: the changes for %s include a change to a different DNS name, %s", set.Name, c.Name)
+			return nil, fmt.Errorf("internal error: the DNS update for %s includes a change to a different DNS name, %s. Report this "+
+				"bug in quorate", set.Name, c.Name)
 		}
 		if err := dns.CheckNameIn(c.Name, zone); err != nil {
 			return nil, err
@@ -49,7 +50,8 @@ func encode(zone string, at int, set dns.ChangeSet) (*item, error) {
 // add turns one change into prerequisites (RFC 2136 §2.4), deletes and adds (§2.5).
 func (it *item) add(c dns.Change) error {
 	if c.TTL < 0 || c.TTL > math.MaxInt32 {
-		return fmt.Errorf("%s %s: TTL %ds is out of range (RFC 2181 §8)", c.Name, c.Type, c.TTL)
+		return fmt.Errorf("internal error: the DNS change for %s %s has TTL %ds, which is out of range (RFC 2181 §8). Report this bug "+
+			"in quorate", c.Name, c.Type, c.TTL)
 	}
 	if c.Action == dns.Delete {
 		c.After = nil
@@ -66,15 +68,16 @@ func (it *item) add(c dns.Change) error {
 	code, ok := typeCode(c.Type)
 	switch {
 	case !ok:
-		return fmt.Errorf("%s %s: unknown record type", c.Name, c.Type)
+		return fmt.Errorf("internal error: the DNS change for %s has unknown record type \"%s\". Report this bug in quorate", c.Name,
+			c.Type)
 	case c.Action == dns.Create && len(before) == 0 && len(after) > 0:
 		it.mustBeAbsent(c.Name, code)
 	case c.Action == dns.Update && len(before) > 0 && len(after) > 0, c.Action == dns.Delete && len(before) > 0:
 		it.prerequisites = append(it.prerequisites, held...)
 		it.deletes = append(it.deletes, &mdns.ANY{Hdr: mdns.RR_Header{Name: c.Name, Rrtype: code, Class: mdns.ClassANY}})
 	default:
-		return fmt.Errorf("invalid DNS change \"%s %s %s\": this action cannot have %d old and %d new record values", c.Action, c.Name,
-			c.Type, len(before), len(after))
+		return fmt.Errorf("internal error: quorate generated the invalid DNS change \"%s %s %s\" (%d old and %d new record values), and "+
+			"did not send it. Report this bug in quorate", c.Action, c.Name, c.Type, len(before), len(after))
 	}
 	it.adds = append(it.adds, added...)
 	it.changes = append(it.changes, c)

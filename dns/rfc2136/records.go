@@ -43,7 +43,8 @@ func recordsOf(name string, rtype dns.Type, ttl int, values []string) ([]mdns.RR
 func recordOf(name string, rtype dns.Type, ttl int, value string) (mdns.RR, error) {
 	code, ok := typeCode(rtype)
 	if !ok {
-		return nil, fmt.Errorf("%s %s: unknown record type", name, rtype)
+		return nil, fmt.Errorf("internal error: the DNS change for %s has unknown record type \"%s\". Report this bug in quorate", name,
+			rtype)
 	}
 	if rr := plainRecord(name, code, ttl, value); rr != nil {
 		return rr, nil

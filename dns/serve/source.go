@@ -196,7 +196,8 @@ func (w *watcher) current() {
 func (w *watcher) changeOne(obj any, alter func(*sliceSet, *discoveryv1.EndpointSlice)) error {
 	slice, ok := obj.(*discoveryv1.EndpointSlice)
 	if !ok {
-		return fmt.Errorf("cluster %s: the EndpointSlice watch returned unexpected type %T", w.source.Cluster, obj)
+		return fmt.Errorf("cluster %s: internal error: the EndpointSlice watch returned unexpected type %T. Report this bug in quorate",
+			w.source.Cluster, obj)
 	}
 	return w.change(func(s *sliceSet) { alter(s, slice) })
 }
@@ -216,7 +217,8 @@ func (w *watcher) Replace(objects []any, _ string) error {
 	for _, obj := range objects {
 		slice, ok := obj.(*discoveryv1.EndpointSlice)
 		if !ok {
-			return fmt.Errorf("cluster %s: the EndpointSlice list contains unexpected type %T", w.source.Cluster, obj)
+			return fmt.Errorf("cluster %s: internal error: the EndpointSlice list contains unexpected type %T. Report this bug in "+
+				"quorate", w.source.Cluster, obj)
 		}
 		all = append(all, slice)
 	}

@@ -264,7 +264,7 @@ func (in Input) addStub(edit *Edit, o *object, note stubNote) error {
 	encoded, err := json.Marshal(stubNote{Zone: zone, Hash: digest(value), Made: made})
 	edit.Exists, edit.Annotation.After = true, string(encoded)
 	if _, bad := parseObject(edit.After); bad != nil {
-		return fmt.Errorf("the generated configuration cannot be parsed: %w", bad)
+		return fmt.Errorf("internal error: the generated configuration cannot be parsed: %w. Report this bug in quorate", bad)
 	}
 	return err
 }

@@ -288,7 +288,7 @@ func stateOf(own *fragment, body string) (State, string) {
 func (in Input) check(where, after, body string) error {
 	c, err := parseIn(where, after)
 	if err != nil {
-		return fmt.Errorf("the generated configuration cannot be parsed: %w", err)
+		return fmt.Errorf("internal error: the generated configuration cannot be parsed: %w. Report this bug in quorate", err)
 	}
 	own, err := c.find(in.Entry.Deployment)
 	switch {

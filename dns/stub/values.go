@@ -103,7 +103,7 @@ func withCorefile(text, corefile string) (string, error) {
 	}
 	after, err := valuesOf(out)
 	if err != nil {
-		return "", fmt.Errorf("the generated configuration cannot be parsed: %w", err)
+		return "", fmt.Errorf("internal error: the generated configuration cannot be parsed: %w. Report this bug in quorate", err)
 	}
 	got := after[corefileValue]
 	delete(before, corefileValue)

@@ -197,7 +197,8 @@ func applyZone(ctx context.Context, t Target, zone string, sets []dns.ChangeSet)
 	}
 	results, err := t.Provider.Apply(ctx, zone, sets)
 	if err == nil && len(results) != len(sets) {
-		err = fmt.Errorf("the DNS provider returned %d results for %d names", len(results), len(sets))
+		err = fmt.Errorf("internal error: the DNS provider returned %d results for %d names. Report this bug in quorate", len(results),
+			len(sets))
 	}
 	for i := range out {
 		switch {

@@ -65,8 +65,8 @@ func (o Obstacle) Answer(stdout string, err error, away ...string) []string {
 		return nil
 	}
 	why, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-	return []string{fmt.Sprintf("could not check %s (%s). The rolling update is not affected, but finalizing the upgrade (its last "+
-		"step) may be blocked. Do this check manually", o.Asks, why)}
+	return []string{fmt.Sprintf("could not check %s: %s. The rolling update is not affected, but finalizing the upgrade (its last step) "+
+		"may be blocked. Do this check manually", o.Asks, why)}
 }
 
 // Numbers returns the numbers that Read has printed.

@@ -61,8 +61,8 @@ func (w *way) removeBindings(c *collected, set map[string]any, claim claimTempla
 			return
 		}
 		ops = append(ops, removeOps(claim.path+path, object, []string{key})...)
-		w.note("volume %s has %s, which is valid only in the original cluster. In the new clusters, %s removes this setting, so their "+
-			"PVCs start empty", claim.name, description, SpreadFile)
+		w.note("volume \"%s\" has %s, which is valid only in the original cluster. In the new clusters, %s removes this setting, so "+
+			"their PVCs start empty", claim.name, description, SpreadFile)
 	}
 	for _, key := range []string{"dataSource", "dataSourceRef"} {
 		remove("/spec", claim.spec, key, key+" "+regions.InLine(text(claim.spec, key, "kind")+"/"+text(claim.spec, key, "name")))
@@ -96,8 +96,8 @@ func (w *way) chooseStorageClass(c *collected, set map[string]any, claim claimTe
 	}
 	if class == "" && (isSet || len(ops) > 0) {
 		why = "An empty StorageClass binds only to PVs that were created in advance."
-		w.note("volume %s has storageClassName \"\", so it binds only to PVs that were created in advance. In the new clusters, %s uses "+
-			"the default StorageClass instead", claim.name, SpreadFile)
+		w.note("volume \"%s\" has storageClassName \"\", so it binds only to PVs that were created in advance. In the new clusters, %s "+
+			"uses the default StorageClass instead", claim.name, SpreadFile)
 	}
 	if available := w.availableStorageClass(c, claim, class); available != class {
 		class, why = available, "The cluster has no StorageClass "+class+", so its default StorageClass is used."
@@ -124,11 +124,11 @@ func (w *way) availableStorageClass(c *collected, claim claimTemplate, wanted st
 		}
 	case slices.ContainsFunc(classes, func(s regions.StorageClass) bool { return s.Name == wanted }):
 	case usual < 0:
-		w.note("%s has neither the StorageClass of volume %s nor a default StorageClass. Create the StorageClass first, or select "+
+		w.note("%s has neither the StorageClass of volume \"%s\" nor a default StorageClass. Create the StorageClass first, or select "+
 			"another class with a patch in %s", c.Name, claim.name, SpreadFile)
 	case wanted != "":
-		w.note("%s has no StorageClass %s, so %s uses the cluster's default StorageClass, %s. Check that this class is suitable for the "+
-			"database", c.Name, wanted, SpreadFile, classes[usual].Name)
+		w.note("%s has no StorageClass \"%s\", so %s uses the cluster's default StorageClass, \"%s\". Check that this class is suitable "+
+			"for the database", c.Name, wanted, SpreadFile, classes[usual].Name)
 		return classes[usual].Name
 	}
 	return wanted

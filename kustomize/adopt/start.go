@@ -70,7 +70,7 @@ func readStart(started startup.Start, c collected, set map[string]any) start {
 		return how
 	}
 	if !known.Topology.OwnBase {
-		return because("profile %s only supports databases that quorate installed", known.Name)
+		return because("profile \"%s\" only supports databases that quorate installed", known.Name)
 	}
 	if len(flags.URLs) > 0 {
 		if where := changesMembers(known, c, set); where != "" {

@@ -33,7 +33,7 @@ func TestImmutableFields(t *testing.T) {
 	m := moving(t, script, "accessModes:", "storageClassName: gp3\n      accessModes:", "replicas: 3", "replicas: 5")
 	m.Into[1].Offers.StorageClasses = []regions.StorageClass{{Name: "gp3"}}
 	a := m.arrives(t)
-	assert.Check(t, a.says("OrderedReady") && a.says("use1 has no StorageClass gp3") && !a.says("euw1 has no"), a.notes)
+	assert.Check(t, a.says("OrderedReady") && a.says(`use1 has no StorageClass "gp3"`) && !a.says("euw1 has no"), a.notes)
 	for cluster, want := range map[string][2]any{"usw1": {nil, "gp3"}, "use1": {"Parallel", "standard"}, "euw1": {"Parallel", "gp3"}} {
 		spec := specOf(a.sets[cluster])
 		claim := specOf(spec["volumeClaimTemplates"].([]any)[0].(map[string]any))

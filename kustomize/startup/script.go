@@ -21,7 +21,7 @@ func (c *Change) script(s Start, script string, known variables, with []string) 
 	// The kubelet makes $ of $$, which a shell would read in another way. What stands for it here keeps the offsets.
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(strings.ReplaceAll(script, "$$", "_$")), "")
 	if err != nil {
-		c.problem("has a startup script that quorate cannot parse as a shell script (%v). Correct or simplify the script", err)
+		c.problem("has a startup script that quorate cannot parse as a shell script: %v. Correct or simplify the script", err)
 		return script
 	}
 	var edits []edit

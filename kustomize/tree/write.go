@@ -37,7 +37,7 @@ type Options struct {
 // is changed, and the error lists all of them. No symbolic link in dir is followed.
 func Write(dir string, r kustomize.Rendering, o Options) error {
 	if err := write(dir, r.Files, o); err != nil {
-		return fmt.Errorf("cannot write overlays to %s: %w", dir, err)
+		return fmt.Errorf("cannot write overlays to directory \"%s\": %w", dir, err)
 	}
 	return nil
 }

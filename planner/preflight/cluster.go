@@ -86,7 +86,7 @@ func (j *judge) class(check, name string, size int64) {
 			"set storage.className; available StorageClasses: "+classNames(all))
 		return
 	case at < 0:
-		j.say(Failed, check, "StorageClass "+name+" does not exist", "create the StorageClass, or change storage.className; available "+
+		j.say(Failed, check, "StorageClass \""+name+"\" does not exist", "create the StorageClass, or change storage.className; available "+
 			"StorageClasses: "+classNames(all))
 		return
 	}

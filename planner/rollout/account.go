@@ -28,7 +28,32 @@ func (s *Stopped) Unwrap() error { return s.Err }
 
 // Account is the cause and the state of every cluster, in lines for people.
 func (s *Stopped) Account() string {
-	return strings.Join(append([]string{s.Err.Error(), "cluster status:"}, s.Where...), "\n")
+	return strings.Join(append([]string{splitStepErrors(s.Err.Error(), s.Err), "cluster status:"}, s.Where...), "\n")
+}
+
+// stepError is the error of a step that did not finish.
+type stepError struct {
+	summary string
+	cause   error
+}
+
+func (e stepError) Error() string { return e.summary + ": " + e.cause.Error() }
+
+func (e stepError) Unwrap() error { return e.cause }
+
+// splitStepErrors rewrites each stepError of err in text, so that the step is on one line and its cause on the next.
+func splitStepErrors(text string, err error) string {
+	switch e := err.(type) { //nolint:errorlint // walks the error tree itself, because parallel steps can each fail
+	case stepError:
+		return strings.Replace(text, e.Error(), "step \""+e.summary+"\" did not finish\ncause: "+e.cause.Error(), 1)
+	case interface{ Unwrap() error }:
+		return splitStepErrors(text, e.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, joined := range e.Unwrap() {
+			text = splitStepErrors(text, joined)
+		}
+	}
+	return text
 }
 
 // account looks at every cluster once more, even after an abort.
@@ -66,8 +91,8 @@ func (x *execution) restartHint(v view, cause error) string {
 		pod := planner.FindPod(v.states[id.Cluster], id)
 		touched := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, id) })
 		if pod != nil && pod.Running() && !pod.Ready && !touched {
-			return fmt.Sprintf("fix the cause, then re-run the command. If pod %s is hung, first restart it with `quorate restart %s`",
-				id, id)
+			return fmt.Sprintf("find out why the step timed out (see the cluster status above), then re-run the command to continue "+
+				"from that step. If pod %s is hung, first restart it with `quorate restart %s`", id, id)
 		}
 	}
 	return ""
@@ -148,7 +173,8 @@ func next(cause error) string {
 	case errors.As(cause, &denied):
 		return "add imagePullSecrets to the pods with a patch in the topology, then re-run the command"
 	case errors.As(cause, &broken):
-		return "fix the cause (for example, a wrong image in the topology), then re-run the command"
+		return "fix the error that prevents the pod from starting (for example, a wrong image in the topology), then re-run the command " +
+			"to continue the rollout"
 	case errors.Is(cause, ErrStopped), errors.Is(cause, context.Canceled): // last, since whatever ends a run also cuts off its requests
 		return "re-run the command to continue"
 	}

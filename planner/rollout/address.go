@@ -91,8 +91,8 @@ func (s stepBase) tellAddresses(ctx context.Context, seen view, ids []regions.Re
 			return fmt.Errorf("cannot update the member address of %s: %w", id, failed)
 		}
 		if failed != nil {
-			s.emit(s.stepEvent(EventNote, s.step, fmt.Sprintf("cannot update the member address of %s now (%v). The address will be "+
-				"updated once the pod is running", id, failed)))
+			s.emit(s.stepEvent(EventNote, s.step, fmt.Sprintf("cannot update the member address of %s now. The address will be updated "+
+				"once the pod is running. Cause: %v", id, failed)))
 		}
 	}
 	return nil

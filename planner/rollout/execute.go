@@ -3,7 +3,6 @@ package rollout
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/clock"
@@ -118,7 +117,7 @@ func (x *execution) step(ctx context.Context, s planner.Step) error {
 	e := x.stepEvent(EventStepDone, s, s.Summary)
 	entry := journal.Entry{Event: journal.StepDone, Step: s.ID, Kind: string(s.Kind)}
 	if err != nil {
-		err = fmt.Errorf("%s: %w", s.Summary, err)
+		err = stepError{s.Summary, err}
 		e = x.stepEvent(EventStepFail, s, err.Error())
 		entry.Event, entry.Detail = journal.StepFailed, err.Error()
 	}

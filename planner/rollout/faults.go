@@ -165,7 +165,7 @@ func (f faultStep) verify(ctx context.Context) error {
 	}
 	lasts, err := time.ParseDuration(f.step.Payload.Duration)
 	if err != nil {
-		return fmt.Errorf("invalid failure duration %q: %w", f.step.Payload.Duration, err)
+		return fmt.Errorf("the plan has an invalid failure duration %q: %w. Report this bug in quorate", f.step.Payload.Duration, err)
 	}
 	began, cuts := f.Now(), f.step.Payload.Fault.Cuts()
 	left := func() time.Duration { return max(0, lasts-f.Now().Sub(began)) }

@@ -254,8 +254,8 @@ func (r *renewal) regain(ctx context.Context, lost error) time.Duration {
 	}
 	if !known {
 		r.emit(Event{
-			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run lost its Lease in %s (%s). The run continues, because "+
-				"it still holds a majority of the deployment lock's Leases", r.cluster, reason(lost)),
+			Type: EventNote, Cluster: r.cluster, Message: fmt.Sprintf("this run lost its Lease in %s. The run continues, because it "+
+				"still holds a majority of the deployment lock's Leases. Cause: %s", r.cluster, reason(lost)),
 		})
 	}
 	sent := r.Now()

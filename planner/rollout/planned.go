@@ -204,7 +204,7 @@ func (x *execution) lastLook(ctx context.Context) error {
 		},
 	})
 	if err != nil {
-		return fmt.Errorf("%s: %w", look.step.Summary, err)
+		return stepError{look.step.Summary, err}
 	}
 	return nil
 }

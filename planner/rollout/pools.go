@@ -28,7 +28,7 @@ func (p pools) setRollout(ctx context.Context, seen view, set *regions.StatefulS
 	}
 	version, err := p.StatefulSets.SetRollout(ctx, p.step.Cluster, set.Name, replicas, partition, set.ResourceVersion)
 	if err != nil {
-		return fmt.Errorf("cannot update StatefulSet %s: %w", detail, err)
+		return fmt.Errorf("cannot update StatefulSet %s: %w", set.Name, err)
 	}
 	return p.wrote("StatefulSet/"+set.Name, version)
 }

@@ -86,7 +86,7 @@ func (s disarmStep) disarm(ctx context.Context, v view) error {
 	}
 	stdout, err := s.database().ask(ctx, v, s.how.Disarm)
 	if err != nil {
-		return fmt.Errorf("%s: %w", s.step.Summary, err)
+		return err
 	}
 	if err := s.wrote("database", ""); err != nil {
 		return err

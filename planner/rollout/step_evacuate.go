@@ -23,7 +23,8 @@ func (e evacuationStep) perform(ctx context.Context) error {
 	if e.step.Payload.Duration != "" {
 		lasts, err := time.ParseDuration(e.step.Payload.Duration)
 		if err != nil {
-			return fmt.Errorf("invalid evacuation duration %q: %w", e.step.Payload.Duration, err)
+			return fmt.Errorf("the plan has an invalid evacuation duration %q: %w. Report this bug in quorate", e.step.Payload.Duration,
+				err)
 		}
 		word.Until = word.At.Add(lasts)
 	}
@@ -172,7 +173,7 @@ func (a awayStep) perform(context.Context) error { return nil }
 func (a awayStep) verify(ctx context.Context) error {
 	lasts, err := time.ParseDuration(a.step.Payload.Duration)
 	if err != nil {
-		return fmt.Errorf("invalid evacuation duration %q: %w", a.step.Payload.Duration, err)
+		return fmt.Errorf("the plan has an invalid evacuation duration %q: %w. Report this bug in quorate", a.step.Payload.Duration, err)
 	}
 	began, fell := a.Now(), time.Time{}
 	left := func() time.Duration { return max(0, lasts-a.Now().Sub(began)) }

@@ -16,7 +16,8 @@ func (p probeStep) perform(context.Context) error { return nil }
 func (p probeStep) verify(ctx context.Context) error {
 	interval, err := time.ParseDuration(p.step.Payload.Duration)
 	if err != nil {
-		return fmt.Errorf("invalid health check interval %q: %w", p.step.Payload.Duration, err)
+		return fmt.Errorf("the plan has an invalid health check interval %q: %w. If you applied a saved plan, the file is corrupt: save "+
+			"a new plan. Otherwise, report this bug in quorate", p.step.Payload.Duration, err)
 	}
 	return p.gate().awaitHealthyFor(ctx, interval)
 }

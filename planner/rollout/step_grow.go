@@ -145,8 +145,9 @@ func (g growStep) judge(v regions.Volume, mounted, lasts bool) error {
 	case stage == regions.ResizeFailed && lasts:
 		return advised{
 			fmt.Errorf("the CSI driver failed to expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, answer),
-			"fix the cause (for a provider rate limit, wait until it resets), then re-run the command. To cancel the expansion instead, " +
-				"restore the previous size in the topology and run `quorate apply`. Volumes that are already expanded keep their new size",
+			"fix the CSI driver's error (for a provider rate limit, wait until it resets), then re-run the command to continue the " +
+				"expansion. To cancel the expansion instead, restore the previous size in the topology and run `quorate apply`. Volumes " +
+				"that are already expanded keep their new size",
 		}
 	case stage == regions.ResizeFailed:
 		return notYet(fmt.Sprintf("the CSI driver to retry expanding PVC %s (last error: %s)", v, answer))

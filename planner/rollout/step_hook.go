@@ -53,10 +53,10 @@ func (d database) ask(ctx context.Context, v view, hook kustomize.Hook) (string,
 func (d database) change(ctx context.Context, v view, hook kustomize.Hook, about string) error {
 	result, err := d.anywhere(ctx, v, hook, about)
 	if err != nil {
-		return fmt.Errorf("%s: %w", d.step.Summary, err)
+		return err
 	}
 	if !result.Succeeded(hook) {
-		return fmt.Errorf("%s: the database rejected the command: exit code %d: %s", d.step.Summary, result.ExitCode,
+		return fmt.Errorf("the database rejected the command with exit code %d: %s", result.ExitCode,
 			firstLine(result.Stderr+result.Stdout))
 	}
 	return d.wrote("database", "")

@@ -46,7 +46,7 @@ func (r releaseStep) perform(ctx context.Context) error {
 		}
 		version, err := r.StatefulSets.Release(ctx, r.step.Cluster, set.Name, set.Replicas, set.ResourceVersion)
 		if err != nil {
-			return fmt.Errorf("cannot update StatefulSet %s: %w", detail, err)
+			return fmt.Errorf("cannot update StatefulSet %s: %w", set.Name, err)
 		}
 		return r.wrote("StatefulSet/"+set.Name, version)
 	})

@@ -47,7 +47,8 @@ func (s soakStep) perform(context.Context) error { return nil }
 func (s soakStep) verify(ctx context.Context) error {
 	duration, err := time.ParseDuration(s.step.Payload.Duration)
 	if err != nil {
-		return fmt.Errorf("invalid soak duration %q: %w", s.step.Payload.Duration, err)
+		return fmt.Errorf("the plan has an invalid soak duration %q: %w. If you applied a saved plan, the file is corrupt: save a new "+
+			"plan. Otherwise, report this bug in quorate", s.step.Payload.Duration, err)
 	}
 	watch, recheck := &stability{}, max(duration/10, calmRecheck)
 	if s.nextRemoval() != nil { // a pause has to release the lock soon, however long the soak is

@@ -45,7 +45,7 @@ func (w writer) Apply(ctx context.Context, object map[string]any, opts ApplyOpti
 	}
 	if isStatefulSet(t.object) {
 		return Applied{}, fmt.Errorf("cluster %s: internal error: cannot apply %s, because a StatefulSet must be applied with "+
-			"InstallStatefulSet or ApplyStatefulSet", w.name, t.ref)
+			"InstallStatefulSet or ApplyStatefulSet. Report this bug in quorate", w.name, t.ref)
 	}
 	var applied Applied
 	err = w.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
@@ -133,7 +133,7 @@ func (w writer) EnsureNamespace(ctx context.Context, wanted map[string]any) (App
 		return Applied{}, err
 	}
 	if t.ref.Kind != "Namespace" {
-		return Applied{}, fmt.Errorf("cluster %s: %s is not a Namespace", w.name, t.ref)
+		return Applied{}, fmt.Errorf("cluster %s: internal error: %s is not a Namespace. Report this bug in quorate", w.name, t.ref)
 	}
 	live, err := w.get(ctx, t)
 	object := ours(t.object, live)

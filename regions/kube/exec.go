@@ -40,7 +40,7 @@ type commands struct{ *connection }
 func (c commands) Exec(ctx context.Context, request ExecRequest) (ExecResult, error) {
 	attempt := fmt.Sprintf("exec %s in pod %s/%s", strings.Join(request.Argv, " "), request.Namespace, request.Pod)
 	if len(request.Argv) == 0 {
-		return ExecResult{}, fmt.Errorf("cluster %s: %s: no command specified", c.name, attempt)
+		return ExecResult{}, fmt.Errorf("cluster %s: %s: internal error: no command specified. Report this bug in quorate", c.name, attempt)
 	}
 	executor, err := c.executor(request, corev1.PodExecOptions{Stdout: true, Stderr: true})
 	if err != nil {

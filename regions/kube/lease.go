@@ -105,8 +105,8 @@ func (l leases) SightLease(namespace, name string, state regions.LeaseState, now
 
 func (r LeaseRequest) check() error {
 	if r.Holder == "" || r.Duration < time.Second {
-		return fmt.Errorf("a Lease request is invalid: a holder identity and a duration of at least one second are required, got %q and "+
-			"%s", r.Holder, r.Duration)
+		return fmt.Errorf("internal error: a Lease request needs a holder identity and a duration of at least one second, got %q and "+
+			"%s. Report this bug in quorate", r.Holder, r.Duration)
 	}
 	return nil
 }

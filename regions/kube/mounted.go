@@ -71,7 +71,8 @@ func (m *Mounted) Cluster(name string) (*Cluster, <-chan struct{}, error) {
 	w, ok := m.clusters[name]
 	switch {
 	case !ok:
-		return nil, nil, fmt.Errorf("cluster %s: this process was not configured to load credentials for this cluster", name)
+		return nil, nil, fmt.Errorf("cluster %s: internal error: this process was not configured to load credentials for this cluster. "+
+			"Report this bug in quorate", name)
 	case w.cluster == nil:
 		return nil, w.replaced, w.err
 	}

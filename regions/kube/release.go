@@ -14,7 +14,8 @@ import (
 func (s statefulSets) Release(ctx context.Context, namespace, name string, replicas int, resourceVersion string) (string, error) {
 	if replicas < 0 || resourceVersion == "" {
 		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: releasing the rolling-update partition requires the "+
-			"observed replica count and resourceVersion, got %d replicas and %q", s.name, namespace, name, replicas, resourceVersion)
+			"observed replica count and resourceVersion, got %d replicas and %q. Report this bug in quorate", s.name, namespace, name,
+			replicas, resourceVersion)
 	}
 	t, err := s.target(ctx, map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet",

@@ -61,7 +61,7 @@ func (s statefulSets) InstallStatefulSet(ctx context.Context, object map[string]
 func (s statefulSets) statefulSet(ctx context.Context, object map[string]any) (target, error) {
 	t, err := s.target(ctx, object, "")
 	if err == nil && !isStatefulSet(t.object) {
-		err = fmt.Errorf("cluster %s: %s is not a StatefulSet", s.name, t.ref)
+		err = fmt.Errorf("cluster %s: internal error: %s is not a StatefulSet. Report this bug in quorate", s.name, t.ref)
 	}
 	return t, err
 }
@@ -158,8 +158,8 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 // no harm to an overlay that says RollingUpdate or nothing; one that says OnDelete conflicts, as it should.
 func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string, error) {
 	if want.Replicas < 0 || want.Partition < 0 {
-		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: replicas (%d) and the rolling-update partition (%d) must not be negative",
-			s.name, namespace, name, want.Replicas, want.Partition)
+		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: replicas (%d) and the rolling-update partition (%d) must "+
+			"not be negative. Report this bug in quorate", s.name, namespace, name, want.Replicas, want.Partition)
 	}
 	metadata := map[string]any{"name": name, "namespace": namespace}
 	if resourceVersion != "" {
@@ -180,7 +180,7 @@ func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, wa
 	after, err := s.patch(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerRollout, Force: true})
 	if apierrors.IsInvalid(err) { // two fields make no StatefulSet: an absent one is refused as invalid
 		if live, getErr := s.get(ctx, t); getErr == nil && live == nil {
-			return "", fmt.Errorf("cluster %s: cannot set the replica count and rolling-update partition: %s does not exist", s.name, t.ref)
+			return "", fmt.Errorf("%s no longer exists in cluster %s. Run `quorate apply` to recreate it", t.ref, s.name)
 		}
 	}
 	if err != nil {

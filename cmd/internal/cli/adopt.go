@@ -183,9 +183,11 @@ func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 			if n == 0 {
 				return nil
 			}
-			return failure.Unsafe(fmt.Errorf("cannot adopt the database, because the plan would restart %d replicas and `quorate adopt` "+
-				"never restarts pods (nothing was changed). Edit the files in %s to remove the differences shown above. If the restarts "+
-				"are acceptable, run `quorate apply -f %s` instead", n, o.dir, file))
+			return failure.Advise(failure.Unsafe(fmt.Errorf("cannot adopt the database, because the plan would restart %d replicas and "+
+				"`quorate adopt` "+
+				"never restarts pods (nothing was changed)", n)),
+				fmt.Sprintf("to avoid the restarts, edit the files in directory %q to remove the differences shown above. If the "+
+					"restarts are acceptable, run `quorate apply -f %s` instead", o.dir, file))
 		},
 	})
 	switch {

@@ -70,7 +70,7 @@ func (a certsCmd) client(ctx context.Context, user, dir string) error {
 	paths := []string{filepath.Join(dir, "client."+user+".key"), filepath.Join(dir, "client."+user+".crt")}
 	for _, path := range paths {
 		if _, err := os.Lstat(path); err == nil {
-			return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten. Move the file, or choose another "+
+			return failure.Invalid(fmt.Errorf("file \"%s\" already exists and will not be overwritten. Move the file, or choose another "+
 				"--output-dir", path))
 		}
 	}

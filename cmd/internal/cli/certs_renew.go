@@ -93,6 +93,7 @@ func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
 
 // needsBase refuses a topology with a base directory, since a ConfigMap cannot contain one.
 func needsBase(t *regions.Topology, command string) error {
-	return failure.Invalid(fmt.Errorf("cannot generate a CronJob, because the directory %s (spec.base) cannot be stored in a ConfigMap. "+
-		"Build your own image that contains the topology file and %s, and run `%s` in that image", t.Spec.Base, t.Spec.Base, command))
+	return failure.Invalid(fmt.Errorf("cannot generate a CronJob, because the directory \"%s\" (spec.base) cannot be stored in a "+
+		"ConfigMap. Build your own image that contains the topology file and \"%s\", and run `%s` in that image", t.Spec.Base,
+		t.Spec.Base, command))
 }

@@ -45,7 +45,7 @@ func (o standingOptions) keeps() error {
 		return nil
 	}
 	if info, err := os.Stat(filepath.Dir(o.state)); err != nil || !info.IsDir() {
-		return fmt.Errorf("--state %s: the directory %s does not exist", o.state, filepath.Dir(o.state))
+		return fmt.Errorf("--state %s: the directory \"%s\" does not exist", o.state, filepath.Dir(o.state))
 	}
 	file, err := os.Open(o.state)
 	switch {

@@ -31,7 +31,7 @@ func manCommand() *cobra.Command {
 		Args:    oneDirectory,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := writePages(cmd.Root(), args[0], markdown); err != nil {
-				return fmt.Errorf("cannot write the command reference to %s: %w", args[0], err)
+				return fmt.Errorf("cannot write the command reference to directory \"%s\": %w", args[0], err)
 			}
 			return nil
 		},

@@ -39,7 +39,8 @@ func nextStep(err error) string {
 		return next
 	}
 	if run {
-		return "fix the cause, then re-run the command to resume"
+		return "fix the cause shown above, then re-run the command. The new run skips the completed steps and continues from the " +
+			"current state of the clusters"
 	}
 	return "re-run the command; add --log-level debug for more details"
 }
@@ -57,7 +58,7 @@ func nextByKind(err error) string {
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, context.Canceled):
 		return "re-run the command to resume"
 	case is[failure.UnsafePlan](err):
-		return "resolve the refusals listed above, then re-run the command"
+		return "follow the advice under each refusal above, then re-run the command to create a new plan"
 	case is[failure.UnreachableClusters](err), is[*kube.Unreachable](err):
 		return "check that each cluster listed above is reachable (`kubectl --context CONTEXT get --raw /readyz`) and that you have " +
 			"read access. Then re-run the command"
@@ -81,14 +82,14 @@ func nextForInput(err error) string {
 
 // nextForPath says what to do about a file or a directory that cannot be used.
 func nextForPath(err *fs.PathError) string {
-	check := "that %s is accessible and its disk has free space"
+	check := "that %q is accessible and its disk has free space"
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		check = "the path %s"
+		check = "the path %q"
 	case errors.Is(err, syscall.ENOTDIR):
-		check = "the path %s for a file where a directory is expected"
+		check = "the path %q for a file where a directory is expected"
 	case errors.Is(err, fs.ErrPermission):
-		check = "that you have permission to access %s"
+		check = "that you have permission to access %q"
 	}
 	return fmt.Sprintf("check "+check+", then re-run the command", err.Path)
 }

@@ -63,7 +63,7 @@ func checkPlanName(file string) error {
 			"name to -o. To print the plan instead, run `quorate plan --output json`")
 	case "json", "text", "yaml", "wide":
 		return fmt.Errorf("`quorate plan -o` takes a file name, not an output format. To print JSON, use `quorate plan --output json`. "+
-			"To save the plan to a file named %s, use `-o ./%s`", file, file)
+			"To save the plan to a file named \"%s\", use `-o ./%s`", file, file)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func mayWritePlan(file string) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(filepath.Dir(file)); errors.Is(err, fs.ErrNotExist) {
-			return failure.Invalid(fmt.Errorf("cannot save the plan: directory %s does not exist", filepath.Dir(file)))
+			return failure.Invalid(fmt.Errorf("cannot save the plan: directory \"%s\" does not exist", filepath.Dir(file)))
 		} else if err != nil {
 			return failure.Invalid(fmt.Errorf("cannot save the plan: %w", err))
 		}
@@ -83,10 +83,10 @@ func mayWritePlan(file string) error {
 	case err != nil:
 		return failure.Invalid(fmt.Errorf("cannot save the plan: %w", err))
 	case !info.Mode().IsRegular():
-		return failure.Invalid(fmt.Errorf("%s is not a regular file; choose another path with -o", file))
+		return failure.Invalid(fmt.Errorf("\"%s\" is not a regular file; choose another path with -o", file))
 	}
 	if _, err := readPlan(file); errors.Is(err, planner.ErrNotSaved) || info.Size() > planLimit {
-		return failure.Invalid(fmt.Errorf("%s already exists and is not a saved plan; remove it, or choose another path with -o", file))
+		return failure.Invalid(fmt.Errorf("\"%s\" already exists and is not a saved plan; remove it, or choose another path with -o", file))
 	}
 	return nil
 }

@@ -185,8 +185,9 @@ func afterRehearsal(err error) error {
 	case !is[*rollout.Stopped](err):
 		return err
 	}
-	return failure.Advise(err, "fix the cause in the topology, then re-run the command. If a simulated step timed out, check that "+
-		"--restart-time is set to the time that your replicas really take to restart")
+	return failure.Advise(err, "this was only a simulation, so no cluster was changed. Fix the topology, then re-run the command to "+
+		"simulate from the beginning. If the step timed out, the simulated replicas may start too slowly: set --restart-time to the "+
+		"time that your replicas really take")
 }
 
 // faults returns an error with the rules that the engine broke on the model.

@@ -118,7 +118,7 @@ func (a *app) answered(ctx context.Context, w *session.Clusters, plan *planner.P
 	if err != nil {
 		next := nextStep(err)
 		if is[*rollout.Stopped](err) { // from now on the file that was applied is refused
-			next = "fix the cause of the rollback failure, then resume with `quorate rollback`"
+			next = "fix the cause shown above, then run `quorate rollback` to finish the remaining steps of the rollback"
 		}
 		return failure.Advise(errors.New("the run failed, and the automatic rollback also failed: "+err.Error()),
 			next) // exits like the run

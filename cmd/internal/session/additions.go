@@ -42,7 +42,7 @@ func (d Declaration) addNamed(r kustomize.Rendering, t *regions.Topology) error 
 	}
 	beside, err := border.Beside(d.File)
 	if err != nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s references component or patch files, but its directory %s %w", d.File,
+		return failure.Advise(failure.Invalid(fmt.Errorf("%s references component or patch files, but its directory \"%s\" %w", d.File,
 			filepath.Dir(d.File), err)), "save the topology as a file next to its components and patches")
 	}
 	return d.placed(r.AddNamed(t, beside))

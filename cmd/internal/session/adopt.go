@@ -145,15 +145,15 @@ func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, resul
 	case err == nil && result.ExitCode == 0:
 		return ""
 	case err != nil:
-		return "exec in pod " + id.String() + " failed (" + err.Error() + "). The container must include " + program
+		return "cannot run " + program + " in pod " + id.String() + ": " + err.Error() + ". The container must include that program"
 	case t.Spec.TLS.Files != nil:
-		return "a database command in pod " + id.String() + " failed with client certificate " + t.Spec.TLS.Files.Cert + " (" + last + ")"
+		return "a database command in pod " + id.String() + " failed with client certificate " + t.Spec.TLS.Files.Cert + ": " + last
 	case t.Secure():
-		return "authentication with the certificates in " + t.CertificatesDirectory() + " of pod " + id.String() + " failed (" + last +
-			"). To add a client certificate to that directory, see docs/guides/adopting.md"
+		return "authentication with the certificates in " + t.CertificatesDirectory() + " of pod " + id.String() + " failed: " + last +
+			". To add a client certificate to that directory, see docs/guides/adopting.md"
 	}
-	return "a database command failed in pod " + id.String() + " (" + last + "). Inside the pod, " + program + " must be able to " +
-		"connect to 127.0.0.1 without authentication"
+	return "a database command failed in pod " + id.String() + ": " + last + ". Inside the pod, " + program + " must be able to connect " +
+		"to 127.0.0.1 without authentication"
 }
 
 // LookTakingOver loads the deployment that was just written, and asks every cluster about it. Its objects were made by

@@ -202,7 +202,8 @@ func (d *Deployment) checked(overlay kustomize.Overlay, built build.Built) ([]ma
 	}
 	cluster, known := d.Topology.ClusterByName(overlay.Cluster)
 	if !known {
-		return nil, errors.New("found an overlay for unknown cluster " + overlay.Cluster)
+		return nil, errors.New("internal error: found an overlay for unknown cluster \"" + overlay.Cluster + "\". Report this bug in " +
+			"quorate")
 	}
 	if err := kustomize.CheckPools(d.Topology, d.Profile, cluster, built.Objects); err != nil {
 		return nil, err

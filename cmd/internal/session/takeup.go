@@ -19,9 +19,8 @@ func (s *Session) recallFormer(ctx context.Context, w *Clusters, observed []plan
 	}
 	d, err := s.former(w, w.withoutValues(way))
 	if err != nil {
-		w.Log.WarnContext(ctx, "a StatefulSet is missing, and the pod template of its running pods could not be rebuilt from the last "+
-			"recorded topology", "run", way.To.ID, "err",
-			err)
+		w.Log.WarnContext(ctx, "a StatefulSet is missing. `quorate apply` can recreate it, but cannot tell in advance whether its "+
+			"running pods need an update, because their pod template is unknown. Cause: "+err.Error())
 		return
 	}
 	in := w.Input(observed)

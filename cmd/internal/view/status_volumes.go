@@ -87,7 +87,7 @@ func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade, needsRemount bo
 		out.next, out.stuck = "reduce "+sizeField(f.s.topology, out.ID.Cluster)+" to a size that the storage driver supports, then "+
 			out.next, true
 	case resize.Stage == regions.ResizeFailed:
-		out.next, out.stuck = "fix the cause, then "+out.next, true
+		out.next, out.stuck = "fix the storage driver's error, then "+out.next, true
 	}
 }
 
