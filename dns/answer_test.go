@@ -11,13 +11,13 @@ func TestAnsweredRightly(t *testing.T) {
 		got, want []string
 		right     bool
 	}{
-		"the same":          {[]string{"10.0.0.1", "fd00::1"}, []string{"10.0.0.1", "fd00::1"}, true},
-		"in another order":  {[]string{"fd00::1", "10.0.0.1"}, []string{"10.0.0.1", "fd00::1"}, true},
-		"one is missing":    {[]string{"10.0.0.1"}, []string{"10.0.0.1", "fd00::1"}, false},
-		"one is too many":   {[]string{"10.0.0.1", "10.0.0.2"}, []string{"10.0.0.1"}, false},
-		"the former one":    {[]string{"10.0.0.1"}, []string{"10.0.0.2"}, false},
-		"there is no name":  {nil, []string{"10.0.0.1"}, false},
-		"none, as it is so": {nil, nil, true},
+		"the same":                  {[]string{"10.0.0.1", "fd00::1"}, []string{"10.0.0.1", "fd00::1"}, true},
+		"in another order":          {[]string{"fd00::1", "10.0.0.1"}, []string{"10.0.0.1", "fd00::1"}, true},
+		"one is missing":            {[]string{"10.0.0.1"}, []string{"10.0.0.1", "fd00::1"}, false},
+		"extra address":             {[]string{"10.0.0.1", "10.0.0.2"}, []string{"10.0.0.1"}, false},
+		"previous address":          {[]string{"10.0.0.1"}, []string{"10.0.0.2"}, false},
+		"there is no name":          {nil, []string{"10.0.0.1"}, false},
+		"no address, none expected": {nil, nil, true},
 	} {
 		if right := dns.AnsweredRightly(test.got, test.want); right != test.right {
 			t.Errorf("%s: %v", name, right)
@@ -31,17 +31,17 @@ func TestNamesPod(t *testing.T) {
 		answer, pod []string
 		right       bool
 	}{
-		"one family":                       {[]string{"10.0.0.1"}, []string{"10.0.0.1"}, true},
-		"both families":                    {[]string{"fd00::1", "10.0.0.1"}, both, true},
-		"IPv4 of both":                     {[]string{"10.0.0.1"}, both, true},
-		"IPv6 of both":                     {[]string{"fd00::1"}, both, true},
-		"spelt otherwise":                  {[]string{"fd00::1"}, []string{"fd00:0:0::0001"}, true},
-		"IPv6 of the former pod":           {[]string{"10.0.0.1", "fd00::9"}, both, false},
-		"IPv4 of the former pod":           {[]string{"10.0.0.9", "fd00::1"}, both, false},
-		"the former pod's beside this one": {[]string{"10.0.0.1", "10.0.0.9"}, both, false},
-		"there is no name":                 {nil, both, false},
-		"the pod has no address yet":       {[]string{"10.0.0.1"}, nil, false},
-		"no address":                       {[]string{"bank-0"}, []string{"bank-0"}, false},
+		"one family":                   {[]string{"10.0.0.1"}, []string{"10.0.0.1"}, true},
+		"both families":                {[]string{"fd00::1", "10.0.0.1"}, both, true},
+		"IPv4 of both":                 {[]string{"10.0.0.1"}, both, true},
+		"IPv6 of both":                 {[]string{"fd00::1"}, both, true},
+		"spelt otherwise":              {[]string{"fd00::1"}, []string{"fd00:0:0::0001"}, true},
+		"IPv6 of the previous pod":     {[]string{"10.0.0.1", "fd00::9"}, both, false},
+		"IPv4 of the previous pod":     {[]string{"10.0.0.9", "fd00::1"}, both, false},
+		"previous and current address": {[]string{"10.0.0.1", "10.0.0.9"}, both, false},
+		"there is no name":             {nil, both, false},
+		"the pod has no address yet":   {[]string{"10.0.0.1"}, nil, false},
+		"no address":                   {[]string{"bank-0"}, []string{"bank-0"}, false},
 	} {
 		if right := dns.NamesPod(test.answer, test.pod); right != test.right {
 			t.Errorf("%s: %v", name, right)

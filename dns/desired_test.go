@@ -87,16 +87,16 @@ func TestDesiredChoosesPod(t *testing.T) {
 		endpoints []dns.Endpoint
 		want      string
 	}{
-		"newest wins":                       {[]dns.Endpoint{renewed, old}, "A 10.0.0.2"},
-		"living beats a newer dying":        {[]dns.Endpoint{old, dying(renewed)}, "A 10.0.0.1"},
-		"dying alone still serves":          {[]dns.Endpoint{dying(old)}, "A 10.0.0.1"},
-		"newest of the dying":               {[]dns.Endpoint{dying(old), dying(renewed)}, "A 10.0.0.2"},
-		"families come in separate slices":  {[]dns.Endpoint{renewed, six}, "A 10.0.0.2;AAAA fd00::2"},
-		"the old pod's family goes with it": {[]dns.Endpoint{old, six}, "AAAA fd00::2"},
-		"one dying family makes it dying":   {[]dns.Endpoint{old, renewed, dying(six)}, "A 10.0.0.1"},
-		"mapped v4 is v4":                   {[]dns.Endpoint{pod("use1", 0, "x", "::ffff:10.0.0.9")}, "A 10.0.0.9"},
-		"no address, no record":             {[]dns.Endpoint{pod("use1", 0, "x", "pod.example.com")}, ""},
-		"unknown cluster":                   {[]dns.Endpoint{pod("elsewhere", 0, "x", "10.0.0.9")}, ""},
+		"newest wins": {[]dns.Endpoint{renewed, old}, "A 10.0.0.2"},
+		"running pod beats a newer terminating pod": {[]dns.Endpoint{old, dying(renewed)}, "A 10.0.0.1"},
+		"only pod is terminating":                   {[]dns.Endpoint{dying(old)}, "A 10.0.0.1"},
+		"newest terminating pod":                    {[]dns.Endpoint{dying(old), dying(renewed)}, "A 10.0.0.2"},
+		"families come in separate slices":          {[]dns.Endpoint{renewed, six}, "A 10.0.0.2;AAAA fd00::2"},
+		"the old pod's IP family is dropped":        {[]dns.Endpoint{old, six}, "AAAA fd00::2"},
+		"terminating in one IP family":              {[]dns.Endpoint{old, renewed, dying(six)}, "A 10.0.0.1"},
+		"mapped v4 is v4":                           {[]dns.Endpoint{pod("use1", 0, "x", "::ffff:10.0.0.9")}, "A 10.0.0.9"},
+		"no address, no record":                     {[]dns.Endpoint{pod("use1", 0, "x", "pod.example.com")}, ""},
+		"unknown cluster":                           {[]dns.Endpoint{pod("elsewhere", 0, "x", "10.0.0.9")}, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -183,7 +183,7 @@ func TestCheckName(t *testing.T) {
 	} {
 		err := dns.CheckName(name)
 		if err == nil {
-			t.Errorf("%s is taken for a name", name)
+			t.Errorf("%s was accepted as a name", name)
 		}
 		fmt.Fprintln(&said, err)
 	}

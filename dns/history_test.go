@@ -40,7 +40,7 @@ func TestHistories(t *testing.T) {
 func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Change) {
 	name := strings.TrimPrefix(c.Name, "_owner.")
 	if theirs(before, name) || c.Name == name && !slices.Contains(madeTypes, c.Type) {
-		t.Fatalf("what is not ours changed: %+v", c)
+		t.Fatalf("an unowned record changed: %+v", c)
 	}
 	if c.Name != name {
 		return
@@ -48,7 +48,7 @@ func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Chang
 	for _, v := range c.Before {
 		cluster := h.clusterOf(v)
 		if !slices.Contains(c.After, v) && h.stays(w, cluster, v) && !h.seedOfOthers(name, w.silent) {
-			t.Fatalf("%s is not read, and its record goes: %+v", cluster, c)
+			t.Fatalf("the record of unread cluster %s is deleted: %+v", cluster, c)
 		}
 	}
 	for _, v := range c.After {
@@ -57,7 +57,7 @@ func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Chang
 		}
 		if a := h.addresses[v]; name == dns.ReplicaName(h.topology, a.id) {
 			if a.age < h.newest[name] {
-				t.Fatalf("a former address came back: %+v", c)
+				t.Fatalf("a stale address was restored: %+v", c)
 			}
 			h.newest[name] = a.age
 		}
@@ -65,7 +65,7 @@ func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Chang
 	if !slices.ContainsFunc(h.sets(t), func(s dns.RecordSet) bool { return s.Name == name }) {
 		delete(h.newest, name)
 		if slices.ContainsFunc(h.topology.Replicas(), func(r regions.Replica) bool { return dns.ReplicaName(h.topology, r.ID) == name }) {
-			t.Fatalf("the replica is declared, and its name goes: %+v", c)
+			t.Fatalf("the record of a declared replica is deleted: %+v", c)
 		}
 	}
 }
@@ -124,12 +124,12 @@ func (h *history) quiet(t *rapid.T) {
 	first, second := &hand{zone: h.sets(t)}, &hand{}
 	for h.plan(t, first); len(first.planned) > 0; {
 		if err := h.writeNext(t, first); err != nil {
-			t.Fatalf("nobody else is there, and: %v", err)
+			t.Fatalf("error without a concurrent writer: %v", err)
 		}
 	}
 	second.zone = h.sets(t)
 	if plan := h.plan(t, second); len(plan.Sets)+len(plan.Edited)+len(plan.Kept) > 0 {
-		t.Fatalf("there is more to do:\n%s%v", summary(plan), plan.Kept)
+		t.Fatalf("changes are still pending:\n%s%v", summary(plan), plan.Kept)
 	}
 	h.holds(t)
 }
@@ -143,6 +143,6 @@ func (h *history) holds(t *rapid.T) {
 	other := func(s dns.RecordSet) bool { return !ours(s) }
 	wanted := slices.DeleteFunc(h.wanted(h.topology, nil).Sets, other)
 	if changes := dns.Diff(wanted, slices.DeleteFunc(slices.Clone(sets), other)); len(changes) > 0 {
-		t.Fatalf("the zone is not what it should be, but for %+v", changes)
+		t.Fatalf("the zone differs from the desired state by %+v", changes)
 	}
 }

@@ -23,7 +23,7 @@ func TestServicesOfManyReplicas(t *testing.T) {
 	for _, name := range []string{"_sql._tcp.us-east1.", "us-east1.", "use1."} {
 		i := slices.IndexFunc(plan.Sets, func(s dns.ChangeSet) bool { return s.Name == name+"bank.db.example.com." })
 		if i < 0 || len(plan.Sets[i].Changes[len(plan.Sets[i].Changes)-1].After) != dns.MaxSet {
-			t.Errorf("%s does not hold as many as name servers take:\n%s", name, text)
+			t.Errorf("%s is not filled to the record limit:\n%s", name, text)
 		}
 	}
 	if want := "create _sql._tcp.bank.db.example.com.  → 0 100 26257 bank-0.use1.bank.db.example.com.,0 100 26257 " +

@@ -49,6 +49,6 @@ func TestNear(t *testing.T) {
 		set("example.com.", dns.TypeSOA, 60, "ns. host. 1 2 3 4 5"), set("www.example.com.", dns.TypeA, 60, "192.0.2.7"),
 	}
 	if near := (dns.Snapshot{Sets: sets, Serial: 7}).Near(wanted(nil)); len(near.Sets) != 1 || near.Serial != 7 || len(sets) != 2 {
-		t.Errorf("what is elsewhere stays: %+v of %v", near, sets)
+		t.Errorf("unrelated records were not filtered out: %+v of %v", near, sets)
 	}
 }

@@ -16,7 +16,7 @@ func TestOwnership(t *testing.T) {
 		`v1;tool=quorate;deployment=bank`,
 	} {
 		if _, ok := dns.ParseOwnership(text); ok {
-			t.Errorf("%s is taken for ours", text)
+			t.Errorf("%s was accepted as an ownership record", text)
 		}
 	}
 	sets := []dns.RecordSet{set("a.", dns.TypeA, 5, "10.0.0.2", "10.0.0.1"), set("a.", dns.TypeAAAA, 5, "FD00::1")}

@@ -12,14 +12,14 @@ import (
 func TestReconcileKeepsServicesOfAwayPods(t *testing.T) {
 	zone := published(t, allPods())
 	if got := summary(reconcile(t, wanted(allPods()[2:]), zone, dns.Options{})); strings.Contains(got, "delete") {
-		t.Errorf("a region's pods are away, and of their names:\n%s", got)
+		t.Errorf("records while a region's pods are down:\n%s", got)
 	}
 	if got := summary(reconcile(t, wanted(nil), zone, dns.Options{})); got != "" {
-		t.Errorf("all pods are away, and:\n%s", got)
+		t.Errorf("records while all pods are down:\n%s", got)
 	}
 	noPorts := dns.WantedOf(bank(), bankSlots(), allPods(), nil)
 	if got := summary(reconcile(t, noPorts, zone, dns.Options{})); strings.Count(got, "delete _sql._tcp.") < 3 {
-		t.Errorf("a port that is no more, its replicas there, keeps its names:\n%s", got)
+		t.Errorf("records of a removed port were kept:\n%s", got)
 	}
 }
 
@@ -30,11 +30,11 @@ func TestReconcileLeavesOwnershipOfUnread(t *testing.T) {
 	edit(zone, "bank-0.use1.bank.db.example.com.", dns.TypeA, "192.0.2.66")
 	plan := reconcile(t, wanted(allPods(), "use1"), zone, dns.Options{})
 	if len(plan.Sets) != 0 || len(plan.Edited) != 1 || !plan.Edited[0].Stays {
-		t.Errorf("of a cluster that was not read %+v changes, edited %+v", plan.Sets, plan.Edited)
+		t.Errorf("unread cluster: changes %+v, edited %+v", plan.Sets, plan.Edited)
 	}
 	plan = reconcile(t, wanted(allPods()), zone, dns.Options{})
 	if len(plan.Sets) != 1 || len(plan.Edited) != 1 || plan.Edited[0].Stays {
-		t.Errorf("once it was read %+v changes, edited %+v", plan.Sets, plan.Edited)
+		t.Errorf("after reading the cluster: changes %+v, edited %+v", plan.Sets, plan.Edited)
 	}
 }
 
@@ -70,6 +70,6 @@ func TestReconcileDeletesSharedReverseNames(t *testing.T) {
 		t.Errorf("while a cluster is not read:\n%s", got)
 	}
 	if left := made(t, sets, reconcile(t, in10(wanted(nil)), sets, dns.Options{})); len(left) != 0 {
-		t.Errorf("nobody has the address, and there is:\n%s", table(left))
+		t.Errorf("records remain for an unused address:\n%s", table(left))
 	}
 }

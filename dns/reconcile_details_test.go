@@ -31,7 +31,7 @@ func TestReconcilePassesSeedsOn(t *testing.T) {
 	after := made(t, zone, reconcile(t, dns.WantedOf(bank(), slots, allPods(), nil, sqlPort), zone, dns.Options{}))
 	if got := table(after); !strings.Contains(got,
 		`_owner.join-1.bank.db.example.com. 60 TXT "v1;tool=quorate;deployment=bank;zone=70a8c851;cluster=use1;`) {
-		t.Errorf("there is:\n%s", got)
+		t.Errorf("unexpected records:\n%s", got)
 	}
 }
 
@@ -89,11 +89,11 @@ func TestKeepUnreadOfSharedNames(t *testing.T) {
 		change dns.Change
 		want   string // action, lifetime, values; empty: nothing changes
 	}{
-		"an address that nobody explains stays": {change(dns.Update, region, dns.TypeA, 15, "10.3.0.9"), "update 15 [10.2.0.4 10.3.0.9]"},
-		"not all of it goes":                    {change(dns.Delete, region, dns.TypeA, 0), "update 15 [10.2.0.4]"},
-		"another lifetime":                      {change(dns.Update, region, dns.TypeA, 20, "10.3.0.4"), "update 20 [10.2.0.4 10.3.0.4]"},
-		"nothing else":                          {change(dns.Update, region, dns.TypeA, 15, "10.3.0.4"), ""},
-		"a target that nobody explains stays": {
+		"an unknown address is kept": {change(dns.Update, region, dns.TypeA, 15, "10.3.0.9"), "update 15 [10.2.0.4 10.3.0.9]"},
+		"partial removal":            {change(dns.Delete, region, dns.TypeA, 0), "update 15 [10.2.0.4]"},
+		"different TTL":              {change(dns.Update, region, dns.TypeA, 20, "10.3.0.4"), "update 20 [10.2.0.4 10.3.0.4]"},
+		"nothing else":               {change(dns.Update, region, dns.TypeA, 15, "10.3.0.4"), ""},
+		"an unknown target is kept": {
 			change(dns.Delete, service, dns.TypeSRV, 0), "update 30 [0 100 1 bank-0.euw1.bank.db.example.com. 0 100 1 elsewhere.net.]",
 		},
 	}
@@ -141,14 +141,14 @@ func TestReconcileRetiresClusters(t *testing.T) {
 	zone := made(t, nil, reconcile(t, w, nil, dns.Options{}))
 	w = dns.WantedOf(empty, nil, rest, nil, ports...)
 	if _, err := dns.Reconcile(w, dns.Snapshot{Sets: zone}, dns.Options{}); err == nil {
-		t.Error("ten names that no plan retires were deleted")
+		t.Error("ten names were deleted without a plan that retires them")
 	}
 	w.Retired = retired
 	reconcile(t, w, zone, dns.Options{})
 	empty.Spec.Regions[0].Clusters[0].Leaves = true // and nobody knows which replicas it had
 	for _, s := range made(t, zone, reconcile(t, dns.WantedOf(empty, nil, rest, nil, ports...), zone, dns.Options{})) {
 		if strings.Contains(s.Name+strings.Join(s.Values, " "), "use1") || strings.Contains(s.Name, "us-east1") {
-			t.Errorf("%s %s %v is left of a cluster that has left", s.Name, s.Type, s.Values)
+			t.Errorf("%s %s %v of a removed cluster remains", s.Name, s.Type, s.Values)
 		}
 	}
 }

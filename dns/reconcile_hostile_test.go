@@ -22,14 +22,14 @@ func TestReconcileLeavesNamesOfOtherZones(t *testing.T) {
 	)
 	zone := append(published(t, allPods()), staging...)
 	if got := reconcile(t, wanted(allPods()), zone, dns.Options{}); len(got.Sets)+len(got.Edited)+len(got.Kept) > 0 {
-		t.Errorf("of another zone's names:\n%s%v", summary(got), got.Kept)
+		t.Errorf("changes to another zone's names:\n%s%v", summary(got), got.Kept)
 	}
 	plan := reconcile(t, wanted(allPods()), zone, dns.Options{Forget: []string{"Staging.db.example.com", "usw9"}})
 	if got := summary(plan); strings.Count(got, "delete ") != 3 || strings.Count(got, "staging") != 3 {
-		t.Errorf("of a zone that is given up:\n%s", got)
+		t.Errorf("changes to an abandoned zone:\n%s", got)
 	}
 	if left := reconcile(t, wanted(allPods()), made(t, zone, plan), dns.Options{}); len(left.Sets) > 0 {
-		t.Errorf("afterwards there is more to do:\n%s", summary(left))
+		t.Errorf("changes are still pending:\n%s", summary(left))
 	}
 }
 
@@ -40,11 +40,11 @@ func TestReconcileConfirmsOwnership(t *testing.T) {
 	edit(zone, host, dns.TypeA, "192.0.2.66")
 	plan := reconcile(t, wanted(allPods()), zone, dns.Options{})
 	if len(plan.Sets) != 1 || plan.Sets[0].Name != host {
-		t.Fatalf("it does:\n%s", summary(plan))
+		t.Fatalf("unexpected plan:\n%s", summary(plan))
 	}
 	taken := slices.DeleteFunc(slices.Clone(zone), func(s dns.RecordSet) bool { return s.Name == dns.OwnerName(host) })
 	if _, err := dns.Apply(taken, plan.Sets[0].Changes); err == nil {
-		t.Error("a name that is not ours any more is changed")
+		t.Error("a name that is no longer owned was changed")
 	}
 	if _, err := dns.Apply(zone, plan.Sets[0].Changes); err != nil {
 		t.Error(err)
@@ -71,7 +71,7 @@ func TestReconcileLeavesNamesOfZonesWithin(t *testing.T) {
 			}
 		}
 		if got := reconcile(t, wanted(allPods()), zone, dns.Options{}); len(got.Sets)+len(got.Edited) > 0 {
-			t.Errorf("of names in %s:\n%s", inner, summary(got))
+			t.Errorf("changes to names in %s:\n%s", inner, summary(got))
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestReconcileLeavesPointersToOtherZones(t *testing.T) {
 	theirs = append(theirs, set("_owner.1.0.7.10.in-addr.arpa.", dns.TypeTXT, 60, owner.Text()))
 	zone := append(made(t, nil, reconcile(t, in10(wanted(allPods())), nil, dns.Options{})), theirs...)
 	if got := reconcile(t, in10(wanted(allPods())), zone, dns.Options{}); len(got.Sets) > 0 {
-		t.Errorf("of pointers into another zone:\n%s", summary(got))
+		t.Errorf("changes to PTR records into another zone:\n%s", summary(got))
 	}
 	if got := summary(reconcile(t, in10(wanted(nil)), zone, dns.Options{})); strings.Contains(got, "1.0.7.10") ||
 		strings.Count(got, "delete ") != 4 {
@@ -96,7 +96,7 @@ func TestReconcileLeavesPointersToOtherZones(t *testing.T) {
 	}
 	moved := append(allPods(), pod("euw1", 1, "x", "10.7.0.1"))
 	if got := summary(reconcile(t, in10(wanted(moved)), zone, dns.Options{})); !strings.Contains(got, "obstacle 1.0.7.10.in-addr.arpa.") {
-		t.Errorf("an address that another deployment's pointer is of:\n%s", got)
+		t.Errorf("address with another deployment's PTR record:\n%s", got)
 	}
 }
 
@@ -117,11 +117,11 @@ func TestReconcileKeepsPointersOfUnread(t *testing.T) {
 			zone := made(t, nil, reconcile(t, in10(wanted(test.before)), nil, dns.Options{}))
 			after := made(t, zone, reconcile(t, in10(wanted(test.after, "use1")), zone, dns.Options{}))
 			if !strings.Contains(table(after), "bank-0.use1.bank.db.example.com.") {
-				t.Errorf("use1 is not read, and there is:\n%s", table(after))
+				t.Errorf("records while use1 is unread:\n%s", table(after))
 			}
 			after = made(t, zone, reconcile(t, in10(wanted(test.after)), zone, dns.Options{}))
 			if strings.Contains(table(after), "bank-0.use1.bank.db.example.com.") {
-				t.Errorf("use1 is read, and there is:\n%s", table(after))
+				t.Errorf("records after use1 was read:\n%s", table(after))
 			}
 		})
 	}
@@ -189,7 +189,7 @@ func TestReconcileIgnoresForgedOwnership(t *testing.T) {
 	zone = append(zone, ours("www.bank.db.example.com.", "", "192.0.2.1")...)
 	plan := reconcile(t, wanted(nil), zone, dns.Options{LiftDeleteCap: true})
 	if got := summary(plan); got != "" {
-		t.Errorf("it does:\n%s", got)
+		t.Errorf("unexpected plan:\n%s", got)
 	}
 }
 
@@ -207,7 +207,7 @@ func TestCheckDeletesCountsEarlierOnes(t *testing.T) {
 	earlier, _ := names(0, 3)
 	left, changes := names(3, 10)
 	if err := dns.CheckDeletes(changes[:1], zone, left); err != nil {
-		t.Errorf("seven names have no cap, and: %v", err)
+		t.Errorf("the cap must not apply to seven names: %v", err)
 	}
 	var refused *dns.DeleteCapError
 	err := dns.CheckDeletes(changes[:1], zone, left, earlier...)
@@ -216,10 +216,10 @@ func TestCheckDeletesCountsEarlierOnes(t *testing.T) {
 	}
 	golden.Assert(t, fmt.Sprintln(err), "errors-delete-cap.golden")
 	if err := dns.CheckDeletes(nil, zone, left, earlier...); err != nil {
-		t.Errorf("nothing is deleted now, and: %v", err)
+		t.Errorf("error without any deletion: %v", err)
 	}
 	if err := dns.CheckDeletes(changes[:1], zone, left, left[1:]...); err != nil {
-		t.Errorf("what went and is back counts: %v", err)
+		t.Errorf("a recreated name counts as deleted: %v", err)
 	}
 	many := append(slices.Clone(left), earlier...)
 	if err := dns.CheckDeletes(changes[:3], zone, many); err != nil {

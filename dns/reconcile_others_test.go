@@ -32,7 +32,7 @@ func TestReconcileLeavesDeploymentsOfTheSameName(t *testing.T) {
 			}
 		}
 		if got := summary(reconcile(t, in10(mine), pointers, dns.Options{})); strings.Contains(got, ".7.10.") {
-			t.Errorf("of pointers into %s:\n%s", zone, got)
+			t.Errorf("changes to PTR records into %s:\n%s", zone, got)
 		}
 		if zone == "staging.example.net" {
 			continue // no server has both in one zone
@@ -41,7 +41,7 @@ func TestReconcileLeavesDeploymentsOfTheSameName(t *testing.T) {
 			held := made(t, nil, reconcile(t, both[0], nil, dns.Options{}))
 			if got := summary(reconcile(t, both[1], held, dns.Options{})); strings.Contains(got, "delete") ||
 				strings.Contains(got, "update") {
-				t.Errorf("of names in %s, which that of %s finds:\n%s", both[0].Zone, both[1].Zone, got)
+				t.Errorf("changes to names in %s by the deployment of %s:\n%s", both[0].Zone, both[1].Zone, got)
 			}
 		}
 	}
@@ -71,7 +71,7 @@ func TestReconcileKeepsWhatANewerTopologyHas(t *testing.T) {
 	renamed.Spec.Regions[0].Name = "us-east4"
 	zone := made(t, nil, reconcile(t, dns.WantedOf(renamed, bankSlots(), allPods(), nil, sqlPort), nil, dns.Options{}))
 	if got := summary(reconcile(t, wanted(allPods()), zone, dns.Options{})); strings.Contains(got, "delete") {
-		t.Errorf("of a region that is not known:\n%s", got)
+		t.Errorf("changes to an unknown region:\n%s", got)
 	}
 	larger := bank()
 	larger.Spec.Regions[0].Clusters[0].Replicas = 0
@@ -85,17 +85,17 @@ func TestReconcileKeepsWhatANewerTopologyHas(t *testing.T) {
 		t.Fatal(table(zone))
 	}
 	if got := summary(reconcile(t, wanted(pods), zone, dns.Options{})); got != "" {
-		t.Errorf("of a pool that is not known:\n%s", got)
+		t.Errorf("changes to an unknown pool:\n%s", got)
 	}
 	pointers := made(t, nil, reconcile(t, in10(theirs), nil, dns.Options{}))
 	if got := summary(reconcile(t, in10(wanted(pods)), pointers, dns.Options{})); got != "" {
-		t.Errorf("of pointers to it:\n%s", got)
+		t.Errorf("changes to its PTR records:\n%s", got)
 	}
 	gone := dns.Options{Forget: []string{"cache"}}
 	if got := table(made(t, zone, reconcile(t, wanted(pods), zone, gone))) +
 		table(made(t, pointers, reconcile(t, in10(wanted(pods)), pointers, gone))); strings.Contains(got, "cache") ||
 		strings.Contains(got, "10.1.0.99") {
-		t.Errorf("of a pool that is gone there is left:\n%s", got)
+		t.Errorf("records of a removed pool remain:\n%s", got)
 	}
 }
 
@@ -106,6 +106,6 @@ func TestDesiredOfAPoolWithoutReplicas(t *testing.T) {
 	b.Spec.Regions[0].Clusters[0].Pools = map[string]int{"bank": 2, "cache": 0}
 	live := dns.Endpoint{Replica: regions.ReplicaID{Cluster: "use1", Pool: "cache"}, PodUID: "z", IPs: []string{"10.1.0.99"}}
 	if got := table(dns.Desired(b, bankSlots(), append(allPods(), live))); !strings.Contains(got, "cache-0.use1") {
-		t.Errorf("there is:\n%s", got)
+		t.Errorf("unexpected records:\n%s", got)
 	}
 }

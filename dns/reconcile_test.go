@@ -82,7 +82,7 @@ func TestReconcileCases(t *testing.T) {
 			want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!obstacle",
 		},
 		{
-			name: "somebody's TXT beside", zone: add(set(host, dns.TypeTXT, 60, `"hello"`)), wanted: wanted(moved),
+			name: "unrelated TXT record", zone: add(set(host, dns.TypeTXT, 60, `"hello"`)), wanted: wanted(moved),
 			want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!delete\n!hello\n!obstacle",
 		},
 		{name: "an alias in the way", zone: func(s []dns.RecordSet) []dns.RecordSet {
@@ -108,7 +108,7 @@ func TestReconcileCases(t *testing.T) {
 			}
 		}, wanted: wanted(allPods()), want: "create " + host + "  → 10.1.0.4\n!obstacle"},
 		{
-			name: "an old picture of an unread cluster",
+			name: "stale view of an unread cluster",
 			zone: func([]dns.RecordSet) []dns.RecordSet {
 				return published(t, slices.Replace(allPods(), 2, 3, pod("euw1", 0, "c2", "10.2.0.9")))
 			},
@@ -153,7 +153,7 @@ func TestReconcileCases(t *testing.T) {
 			want: "obstacle " + host,
 		},
 		{
-			name: "a cluster nobody knows", zone: add(ours("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...),
+			name: "unknown cluster", zone: add(ours("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...),
 			wanted: wanted(moved), want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!usw9",
 		},
 		{
@@ -162,7 +162,7 @@ func TestReconcileCases(t *testing.T) {
 			want: "delete bank-0.usw9.bank.db.example.com. 10.7.0.1 → ",
 		},
 		{
-			name: "a region nobody knows", zone: add(ours("asia1.bank.db.example.com.", "", "10.7.0.1")...), wanted: wanted(moved),
+			name: "unknown region", zone: add(ours("asia1.bank.db.example.com.", "", "10.7.0.1")...), wanted: wanted(moved),
 			want: "!asia1",
 		},
 		{
@@ -196,7 +196,7 @@ func TestReconcileCases(t *testing.T) {
 			after := made(t, zone, plan)
 			again := reconcile(t, test.wanted, after, test.options)
 			if len(again.Sets) > 0 {
-				t.Errorf("a second time there is more to do:\n%s%v", summary(again), again.Sets)
+				t.Errorf("the second pass still has changes:\n%s%v", summary(again), again.Sets)
 			}
 		})
 	}
@@ -229,7 +229,7 @@ func TestReconcileFresh(t *testing.T) {
 	plan = reconcile(t, wanted(slices.Replace(allPods(), 0, 1, pod("use1", 0, "a2", "10.1.0.9"))), zone, dns.Options{})
 	for _, s := range plan.Sets {
 		if s.Fresh {
-			t.Errorf("%s is fresh, though it stands", s.Name)
+			t.Errorf("%s is marked fresh although it exists", s.Name)
 		}
 	}
 }
@@ -249,11 +249,11 @@ func TestReconcileDeleteCap(t *testing.T) {
 		t.Errorf("got %v, want a DeleteCapError of use1", err)
 	}
 	if plan := reconcile(t, w, zone, dns.Options{LiftDeleteCap: true}); strings.Count(summary(plan), "delete ") != 12 {
-		t.Errorf("lifted, it deletes:\n%s", summary(plan))
+		t.Errorf("deletions with the cap lifted:\n%s", summary(plan))
 	}
 	w.Retired = retired
 	if plan := reconcile(t, w, zone, dns.Options{}); strings.Count(summary(plan), "delete ") != 12 {
-		t.Errorf("planned, it deletes:\n%s", summary(plan))
+		t.Errorf("planned deletions:\n%s", summary(plan))
 	}
 }
 

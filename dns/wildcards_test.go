@@ -42,7 +42,7 @@ func TestReconcileBesideWildcards(t *testing.T) {
 			}, wanted: wanted(allPods()),
 		},
 		{
-			name: "two labels above it, where nobody knows what exists", zone: []dns.RecordSet{soa("example.com."), star("example.com.")},
+			name: "two labels above it, existing names unknown", zone: []dns.RecordSet{soa("example.com."), star("example.com.")},
 			wanted: wanted(allPods()), blind: true,
 		},
 		{name: "in the deployment's zone", zone: []dns.RecordSet{star("bank.db.example.com.")}, wanted: wanted(allPods()), want: 6},

@@ -83,8 +83,8 @@ func TestOptionalCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	const host = "kv-0.we1.kv.db.example.com"
-	want(t, "the address for the others", p.Members.Address.Wanted(host, 0), `["http://`+host+`:2380"]`)
-	want(t, "who asks with certificates", strings.Contains(fmt.Sprint(p.Hooks.ClusterID), "--cacert="), true)
+	want(t, "peer address", p.Members.Address.Wanted(host, 0), `["http://`+host+`:2380"]`)
+	want(t, "clients with certificates", strings.Contains(fmt.Sprint(p.Hooks.ClusterID), "--cacert="), true)
 	want(t, "certificates for a second address", strings.Contains(fmt.Sprint(p.Shadowing.Answers), " --dest-cacert=/"), true)
-	want(t, "who has none", strings.Contains(fmt.Sprint(p.Plain().Hooks.ClusterID), "--cacert="), false)
+	want(t, "clients without certificates", strings.Contains(fmt.Sprint(p.Plain().Hooks.ClusterID), "--cacert="), false)
 }

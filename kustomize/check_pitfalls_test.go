@@ -22,29 +22,29 @@ func TestPitfallsOfOwnManifests(t *testing.T) {
 		replicas  int
 		want      []string
 	}{
-		"good":                            {mounted + ", " + apart, claims, 3, nil},
-		"nothing of it":                   {`containers: [{name: db}]`, "", 3, []string{lost, shared}},
-		"one replica":                     {mounted, claims, 1, nil},
-		"none here":                       {`containers: [{name: db}]`, "", 0, nil},
-		"a claim that nobody mounts":      {`containers: [{name: db}], ` + apart, claims, 3, []string{lost}},
-		"a directory that goes with pods": {mounted + `, volumes: [{name: data, emptyDir: {}}], ` + apart, "", 3, []string{lost}},
-		"a claim that goes with pods":     {mounted + `, volumes: [{name: data, ephemeral: {}}], ` + apart, "", 3, []string{lost}},
-		"a directory of the node":         {mounted + `, volumes: [{name: data, hostPath: {path: /x}}], ` + apart, "", 3, nil},
+		"good":               {mounted + ", " + apart, claims, 3, nil},
+		"no pitfall avoided": {`containers: [{name: db}]`, "", 3, []string{lost, shared}},
+		"one replica":        {mounted, claims, 1, nil},
+		"none here":          {`containers: [{name: db}]`, "", 0, nil},
+		"an unmounted PVC":   {`containers: [{name: db}], ` + apart, claims, 3, []string{lost}},
+		"an emptyDir volume": {mounted + `, volumes: [{name: data, emptyDir: {}}], ` + apart, "", 3, []string{lost}},
+		"an ephemeral PVC":   {mounted + `, volumes: [{name: data, ephemeral: {}}], ` + apart, "", 3, []string{lost}},
+		"a hostPath volume":  {mounted + `, volumes: [{name: data, hostPath: {path: /x}}], ` + apart, "", 3, nil},
 		"a raw disk": {
 			`containers: [{name: db, volumeDevices: [{name: data, devicePath: /dev/x}]}], ` + apart, claims, 3, nil,
 		},
-		"apart if possible": {
+		"preferred anti-affinity": {
 			mounted + `, affinity: {podAntiAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1,
 			podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}}]}}`, claims, 3,
 			[]string{shared},
 		},
-		"apart from others": {mounted + `, affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+		"anti-affinity to other pods": {mounted + `, affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
 			{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}}`, claims, 3, []string{shared}},
 		"spread": {mounted + `, topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname,
 			whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: db}}}]`, claims, 3, nil},
 		"spread over zones": {mounted + `, topologySpreadConstraints: [{maxSkew: 1, topologyKey: topology.kubernetes.io/zone,
 			whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: db}}}]`, claims, 3, []string{shared}},
-		"a port of the node": {
+		"a hostPort": {
 			`containers: [{name: db, ports: [{containerPort: 1, hostPort: 1}], volumeMounts: [{name: data, mountPath: /data}]}]`,
 			claims, 3, nil,
 		},
@@ -71,7 +71,7 @@ func TestPitfallsOfOwnManifests(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 		if top.Spec.Base = ""; len(kustomize.CheckPitfalls(top, objects)) > 0 {
-			t.Errorf("%s: a profile's own manifests are warned of", name)
+			t.Errorf("%s: warning for a profile's built-in manifests", name)
 		}
 	}
 }

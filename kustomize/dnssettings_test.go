@@ -20,7 +20,7 @@ func TestDNSSettingsOfTheBase(t *testing.T) {
 		searches                     []string
 		options                      string // name=value of the last one
 	}{
-		{"nothing said", "", "", cluster, "ndots=1"},
+		{"not set", "", "", cluster, "ndots=1"},
 		{"another cluster domain", "dnsConfig: {searches: " + own + "}, ", "", corp, "ndots=1"},
 		{"a domain to add", "dnsConfig: {searches: [corp.example]}, ", "", append(cluster[:3:3], "corp.example"), "ndots=1"},
 		{"a list of its own", "dnsPolicy: None, dnsConfig: {searches: [corp.example]}, ", "", []string{"corp.example"}, "ndots=1"},

@@ -81,7 +81,7 @@ func TestAnotherRegionChangesNoPod(t *testing.T) {
 		return top
 	}
 	two, three := in(2), in(3)
-	assert.Assert(t, !reflect.DeepEqual(built(t, two, "no1"), built(t, three, "no1")), "the policy and the name server have to change")
+	assert.Assert(t, !reflect.DeepEqual(built(t, two, "no1"), built(t, three, "no1")), "the policy and the DNS server must change")
 	assert.DeepEqual(t, podTemplates(t, three, "no1"), podTemplates(t, two, "no1"))
 	home, facts := two.Spec.Regions[0].Clusters[0], profile(t, two).Certificates
 	assert.DeepEqual(t, certificates.For(three, home, facts), certificates.For(two, home, facts))

@@ -42,15 +42,15 @@ func TestNameServerIsHardened(t *testing.T) {
 		}
 	}
 	affinity := at(pod, "affinity", "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution").([]any)[0]
-	want(t, "apart by node", at(affinity, "podAffinityTerm", "topologyKey"), "kubernetes.io/hostname")
-	want(t, "apart by node: whom", at(affinity, "podAffinityTerm", "labelSelector", "matchLabels"), selector)
+	want(t, "spread by node", at(affinity, "podAffinityTerm", "topologyKey"), "kubernetes.io/hostname")
+	want(t, "spread by node: selector", at(affinity, "podAffinityTerm", "labelSelector", "matchLabels"), selector)
 	spread := at(pod, "topologySpreadConstraints").([]any)[0]
-	want(t, "apart by zone", at(spread, "topologyKey"), "topology.kubernetes.io/zone")
-	want(t, "apart by zone: whom", at(spread, "labelSelector", "matchLabels"), selector)
+	want(t, "spread by zone", at(spread, "topologyKey"), "topology.kubernetes.io/zone")
+	want(t, "spread by zone: selector", at(spread, "labelSelector", "matchLabels"), selector)
 	want(t, "budget", at(objects["PodDisruptionBudget"], "spec", "maxUnavailable"), int64(1))
 	if pod := at(nameServerOf(t, topology(t, "inside"), "osl1")["Deployment"], "spec", "template", "spec"); at(pod,
 		"priorityClassName") != nil {
-		t.Error("a PriorityClass that nobody named")
+		t.Error("default PriorityClass")
 	}
 }
 
@@ -64,11 +64,11 @@ func TestNameServerNetworkPolicy(t *testing.T) {
 	want(t, "whose", at(policy, "podSelector"), at(objects["Deployment"], "spec", "selector"))
 	want(t, "types", at(policy, "policyTypes"), []any{"Ingress", "Egress"})
 	in := at(policy, "ingress").([]any)
-	want(t, "rules in", len(in), 1)
+	want(t, "ingress rules", len(in), 1)
 	want(t, "from", at(in[0], "from"), []any{
 		map[string]any{"namespaceSelector": map[string]any{}}, block("10.2.0.0/16"), block("fd00:2::/48"),
 	})
-	want(t, "ports in", at(in[0], "ports"), []any{port("UDP", 1053), port("TCP", 1053), port("TCP", 1055)})
+	want(t, "ingress ports", at(in[0], "ports"), []any{port("UDP", 1053), port("TCP", 1053), port("TCP", 1055)})
 	out := at(policy, "egress").([]any)
 	want(t, "DNS", at(out[0], "ports").([]any)[:2], []any{port("UDP", 53), port("TCP", 53)})
 	want(t, "API servers", at(out[1], "ports"), []any{map[string]any{"protocol": "TCP"}})

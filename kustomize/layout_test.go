@@ -69,7 +69,7 @@ func TestLayoutsOfBases(t *testing.T) {
 			"Kundendaten (neu)/für alle/my store..1.yaml":   pair(), "Kundendaten (neu)/the " +
 				"base/kustomization.yaml": plain("resources: []"),
 		}},
-		{"a link that nothing names", ".", fstest.MapFS{
+		{"an unreferenced symlink", ".", fstest.MapFS{
 			"kustomization.yaml": plain("resources: [db.yaml]" + marks), "db.yaml": pair(),
 			"latest": {Data: []byte("/var/lib"), Mode: fs.ModeSymlink},
 		}},
@@ -115,7 +115,7 @@ func TestBaseLeavesOutWhatIsNoManifest(t *testing.T) {
 	}
 	for name := range r.Files {
 		if strings.HasPrefix(name, "base/out") || strings.Contains(name, ".git") || strings.Contains(name, ".key") {
-			t.Errorf("%s is taken for a part of the base", name)
+			t.Errorf("%s is treated as part of the base", name)
 		}
 	}
 }

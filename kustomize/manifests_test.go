@@ -53,12 +53,12 @@ func TestEncodingsOfManifests(t *testing.T) {
 	for name, saved := range map[string]func(string) string{
 		"with a byte order mark":         func(s string) string { return mark + s },
 		"two files with one each":        func(s string) string { return mark + strings.ReplaceAll(s, "---\n", "---\n"+mark) },
-		"as Windows ends lines":          func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
-		"as old Macs ended lines":        func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
-		"UTF-16, little end first":       func(s string) string { return utf16In(binary.LittleEndian, mark+s) },
-		"UTF-16, big end first":          func(s string) string { return utf16In(binary.BigEndian, mark+s) },
+		"CRLF line endings":              func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
+		"CR line endings":                func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
+		"UTF-16LE":                       func(s string) string { return utf16In(binary.LittleEndian, mark+s) },
+		"UTF-16BE":                       func(s string) string { return utf16In(binary.BigEndian, mark+s) },
 		"UTF-16 without byte order mark": func(s string) string { return utf16In(binary.LittleEndian, s) },
-		"UTF-16 as Windows ends lines": func(s string) string {
+		"UTF-16 with CRLF": func(s string) string {
 			return utf16In(binary.LittleEndian, mark+strings.ReplaceAll(s, "\n", "\r\n"))
 		},
 	} {
@@ -119,11 +119,11 @@ func TestManifestsFromACluster(t *testing.T) {
 		want(t, "status", o["status"], nil)
 	}
 	if slices.ContainsFunc(objects, func(o map[string]any) bool { return o["kind"] == "Pod" }) {
-		t.Error("a pod is left, which its StatefulSet makes")
+		t.Error("a pod owned by the StatefulSet was kept")
 	}
 	want(t, "the governing Service", at(object(t, objects, "Service", "db"), "spec", "clusterIP"), "None")
 	clients := object(t, objects, "Service", "clients")
-	want(t, "an address of one cluster", at(clients, "spec", "clusterIP"), nil)
+	want(t, "cluster-specific address", at(clients, "spec", "clusterIP"), nil)
 	want(t, "a port that others may know", first(at(clients, "spec", "ports"), "nodePort"), int64(30001))
 }
 

@@ -23,30 +23,30 @@ func TestPolicyLetsThroughWhatIsNeeded(t *testing.T) {
 		flow   traffic
 		want   bool
 	}{
-		"a pod asks":                                      {nil, traffic{false, pod, "UDP", 1053}, true},
-		"a pod asks over TCP":                             {nil, traffic{false, pod, "TCP", 1053}, true},
-		"a pod collects metrics":                          {nil, traffic{false, pod, "TCP", 1055}, true},
-		"a DNS cache on a node asks":                      {nil, traffic{false, cache, "UDP", 1053}, true},
-		"a stranger asks":                                 {nil, traffic{false, stranger, "UDP", 1053}, false},
-		"a stranger collects metrics":                     {nil, traffic{false, stranger, "TCP", 1055}, false},
-		"a pod asks past the forwarder":                   {nil, traffic{false, pod, "UDP", regions.NameServerPort}, false},
-		"a pod asks the forwarder's health":               {nil, traffic{false, pod, "TCP", 8080}, false},
-		"to the cluster's DNS":                            {nil, traffic{true, server, "UDP", 53}, true},
-		"to the cluster's DNS over TCP":                   {nil, traffic{true, server, "TCP", 53}, true},
-		"to a DNS that listens elsewhere":                 {nil, traffic{true, server, "UDP", 5353}, true},
-		"to NodeLocal or another forwarder":               {nil, traffic{true, server, "UDP", 1053}, true},
-		"to an API server":                                {nil, traffic{true, server, "TCP", 6443}, true},
-		"to an API server at a port that is nobody's":     {nil, traffic{true, server, "TCP", 16443}, true},
-		"anything else over UDP":                          {nil, traffic{true, stranger, "UDP", 443}, false},
-		"known: to an API server":                         {known, traffic{true, server, "TCP", 16443}, true},
-		"known: to the own one behind its Service":        {known, traffic{true, server, "TCP", 6443}, true},
-		"known: to the own one by its Service":            {known, traffic{true, server, "TCP", 443}, true},
-		"known: to anything else, such as a mail server":  {known, traffic{true, stranger, "TCP", 25}, false},
-		"known: to the cluster's DNS":                     {known, traffic{true, server, "TCP", 53}, true},
-		"known: a pod asks":                               {known, traffic{false, pod, "UDP", 1053}, true},
-		"known: a stranger reaches no port of the pod":    {known, traffic{false, stranger, "TCP", 1053}, false},
-		"known: nor does a pod one that is not for it":    {known, traffic{false, pod, "TCP", 22}, false},
-		"known: another protocol than those that it uses": {known, traffic{true, server, "SCTP", 53}, false},
+		"query from a pod":                               {nil, traffic{false, pod, "UDP", 1053}, true},
+		"TCP query from a pod":                           {nil, traffic{false, pod, "TCP", 1053}, true},
+		"a pod collects metrics":                         {nil, traffic{false, pod, "TCP", 1055}, true},
+		"query from a node DNS cache":                    {nil, traffic{false, cache, "UDP", 1053}, true},
+		"external query":                                 {nil, traffic{false, stranger, "UDP", 1053}, false},
+		"external metrics scrape":                        {nil, traffic{false, stranger, "TCP", 1055}, false},
+		"a pod bypasses the forwarder":                   {nil, traffic{false, pod, "UDP", regions.NameServerPort}, false},
+		"a pod probes the forwarder's health":            {nil, traffic{false, pod, "TCP", 8080}, false},
+		"to the cluster's DNS":                           {nil, traffic{true, server, "UDP", 53}, true},
+		"to the cluster's DNS over TCP":                  {nil, traffic{true, server, "TCP", 53}, true},
+		"to a DNS that listens elsewhere":                {nil, traffic{true, server, "UDP", 5353}, true},
+		"to NodeLocal or another forwarder":              {nil, traffic{true, server, "UDP", 1053}, true},
+		"to an API server":                               {nil, traffic{true, server, "TCP", 6443}, true},
+		"to an API server on a non-standard port":        {nil, traffic{true, server, "TCP", 16443}, true},
+		"anything else over UDP":                         {nil, traffic{true, stranger, "UDP", 443}, false},
+		"known: to an API server":                        {known, traffic{true, server, "TCP", 16443}, true},
+		"known: to the local API server's endpoint":      {known, traffic{true, server, "TCP", 6443}, true},
+		"known: to the local API server's Service":       {known, traffic{true, server, "TCP", 443}, true},
+		"known: to anything else, such as a mail server": {known, traffic{true, stranger, "TCP", 25}, false},
+		"known: to the cluster's DNS":                    {known, traffic{true, server, "TCP", 53}, true},
+		"known: query from a pod":                        {known, traffic{false, pod, "UDP", 1053}, true},
+		"known: an external client reaches no port":      {known, traffic{false, stranger, "TCP", 1053}, false},
+		"known: a pod cannot reach an internal port":     {known, traffic{false, pod, "TCP", 22}, false},
+		"known: an unused protocol":                      {known, traffic{true, server, "SCTP", 53}, false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -57,7 +57,7 @@ func TestPolicyLetsThroughWhatIsNeeded(t *testing.T) {
 			}
 			objects := nameServerOf(t, top, top.Spec.Regions[0].Clusters[0].Name)
 			policy := objects["NetworkPolicy"]
-			want(t, "whom it is around", at(policy, "spec", "podSelector"), at(objects["Deployment"], "spec", "selector"))
+			want(t, "pod selector", at(policy, "spec", "podSelector"), at(objects["Deployment"], "spec", "selector"))
 			passesEverywhere(t, policy, test.flow, test.want)
 		})
 	}

@@ -43,7 +43,7 @@ func TestOverlayBringsTheNameServer(t *testing.T) {
 	for _, name := range []string{"one", "three", "streams"} {
 		for file := range render(t, topology(t, name)).Files {
 			if strings.Contains(file, "authority") {
-				t.Errorf("%s has no name server inside its clusters, and %s", name, file)
+				t.Errorf("%s has no in-cluster DNS server, but has %s", name, file)
 			}
 		}
 	}
@@ -84,14 +84,15 @@ func TestNameServerObjects(t *testing.T) {
 	want(t, "clusterIPs", at(service, "spec", "clusterIPs"), []any{"10.97.0.53", "fd00:97::53"})
 	want(t, "families", at(service, "spec", "ipFamilies"), []any{"IPv4", "IPv6"})
 	want(t, "policy", at(service, "spec", "ipFamilyPolicy"), "RequireDualStack")
-	want(t, "whom it selects", at(service, "spec", "selector"), at(objects["Deployment"], "spec", "selector", "matchLabels"))
-	want(t, "whom the budget covers", at(objects["PodDisruptionBudget"], "spec", "selector"), at(objects["Deployment"], "spec", "selector"))
+	want(t, "selector", at(service, "spec", "selector"), at(objects["Deployment"], "spec", "selector", "matchLabels"))
+	want(t, "PodDisruptionBudget selector", at(objects["PodDisruptionBudget"], "spec", "selector"), at(objects["Deployment"], "spec",
+		"selector"))
 	watcher := map[string]any{"kind": "ServiceAccount", "name": nameServerOfOn, "namespace": "0x10"}
 	pods := map[string]any{"kind": "ServiceAccount", "name": nameServerOfOn + "-pod", "namespace": "0x10"}
-	want(t, "who watches", at(objects["RoleBinding"], "subjects"), []any{watcher, pods})
-	want(t, "who keeps tokens", at(objects["the pods' RoleBinding"], "subjects"), []any{pods})
-	want(t, "which role", at(objects["the pods' RoleBinding"], "roleRef", "name"), nameServerOfOn+"-pod")
-	want(t, "who the pods are", at(objects["Deployment"], "spec", "template", "spec", "serviceAccountName"), nameServerOfOn+"-pod")
+	want(t, "watcher subject", at(objects["RoleBinding"], "subjects"), []any{watcher, pods})
+	want(t, "token keeper subject", at(objects["the pods' RoleBinding"], "subjects"), []any{pods})
+	want(t, "role reference", at(objects["the pods' RoleBinding"], "roleRef", "name"), nameServerOfOn+"-pod")
+	want(t, "the pods' ServiceAccount", at(objects["Deployment"], "spec", "template", "spec", "serviceAccountName"), nameServerOfOn+"-pod")
 }
 
 // TestNameServerMayDoNoMore: the name server can only read the EndpointSlices and one record, and renew its own tokens. The
@@ -133,7 +134,7 @@ func TestNameServerPodsAreClosed(t *testing.T) {
 		for _, m := range at(c, "volumeMounts").([]any) {
 			mounts[name] = append(mounts[name], at(m, "name").(string))
 			if at(m, "name") == "state" {
-				want(t, "where the state is kept", at(m, "mountPath"), "/var/lib/quorate")
+				want(t, "state path", at(m, "mountPath"), "/var/lib/quorate")
 				continue
 			}
 			want(t, name+" mount", at(m, "readOnly"), true)
@@ -151,7 +152,7 @@ func TestNameServerPodsAreClosed(t *testing.T) {
 	}
 	arguments := at(at(pod, "containers").([]any)[0], "args").([]any)
 	if !slices.Contains(arguments, any("--state=/var/lib/quorate/state.json")) {
-		t.Errorf("the state is kept nowhere: %v", arguments)
+		t.Errorf("the state is not persisted: %v", arguments)
 	}
 }
 

@@ -102,7 +102,7 @@ func dataOutlivesThePod(t *testing.T, in installed) {
 	want(t, "mounted volume", first(at(in.container, "volumeMounts"), "name"), at(in.claim, "metadata", "name"))
 	store := "--store=path=" + first(at(in.container, "volumeMounts"), "mountPath").(string)
 	if !slices.Contains(texts(at(in.container, "command")), store) {
-		t.Errorf("the database is not told %s", store)
+		t.Errorf("the database is not started with %s", store)
 	}
 	want(t, "retention", at(in.set, "spec", "persistentVolumeClaimRetentionPolicy"),
 		map[string]any{"whenDeleted": "Retain", "whenScaled": "Retain"})
@@ -117,7 +117,7 @@ func replicasAreApart(t *testing.T, in installed) {
 	labels := at(in.set, "spec", "selector", "matchLabels")
 	term := at(in.pod, "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
 	want(t, "anti-affinity", first(term, "topologyKey"), "kubernetes.io/hostname")
-	want(t, "whom it avoids", first(term, "labelSelector", "matchLabels"), labels)
+	want(t, "anti-affinity selector", first(term, "labelSelector", "matchLabels"), labels)
 	for k, v := range labels.(map[string]any) {
 		want(t, "pod label "+k, at(in.set, "spec", "template", "metadata", "labels", k), v)
 	}
@@ -127,7 +127,7 @@ func replicasAreSpread(t *testing.T, in installed) {
 	spread := at(in.pod, "topologySpreadConstraints")
 	want(t, "spread", first(spread, "topologyKey"), "topology.kubernetes.io/zone")
 	want(t, "skew", first(spread, "maxSkew"), int64(1))
-	want(t, "when it cannot be", first(spread, "whenUnsatisfiable"), "DoNotSchedule")
+	want(t, "whenUnsatisfiable", first(spread, "whenUnsatisfiable"), "DoNotSchedule")
 	want(t, "spread pods", first(spread, "labelSelector", "matchLabels"), at(in.set, "spec", "selector", "matchLabels"))
 }
 
@@ -150,7 +150,7 @@ func resourcesAreReserved(t *testing.T, in installed) {
 func evictionsAreBudgeted(t *testing.T, in installed) {
 	budget := object(t, in.objects, "PodDisruptionBudget", "bank")
 	want(t, "maxUnavailable", at(budget, "spec", "maxUnavailable"), int64(1))
-	want(t, "whom it covers", at(budget, "spec", "selector"), at(in.set, "spec", "selector"))
+	want(t, "PodDisruptionBudget selector", at(budget, "spec", "selector"), at(in.set, "spec", "selector"))
 }
 
 func namesNotAddresses(t *testing.T, in installed) {
@@ -181,7 +181,7 @@ func graceOutlastsTheDrain(t *testing.T, in installed) {
 }
 
 func claimHasNoLabels(t *testing.T, in installed) {
-	want(t, "claim's metadata", at(in.claim, "metadata"), map[string]any{"name": "datadir"})
+	want(t, "PVC metadata", at(in.claim, "metadata"), map[string]any{"name": "datadir"})
 }
 
 func noServiceLinks(t *testing.T, in installed) {
@@ -189,5 +189,5 @@ func noServiceLinks(t *testing.T, in installed) {
 }
 
 func noShell(t *testing.T, in installed) {
-	want(t, "first of the command", at(in.container, "command").([]any)[0], "/cockroach/cockroach")
+	want(t, "first word of the command", at(in.container, "command").([]any)[0], "/cockroach/cockroach")
 }

@@ -83,7 +83,7 @@ func (n network) isPeer(t *testing.T, peer any, home string, who party) bool {
 	namespaces, pods := at(peer, "namespaceSelector"), at(peer, "podSelector")
 	switch {
 	case namespaces == nil && pods == nil:
-		t.Fatalf("this peer is more than the evaluation knows: %v", peer)
+		t.Fatalf("the evaluator does not support this peer: %v", peer)
 	case who.namespace == "":
 		return false
 	case namespaces == nil && who.namespace != home:
@@ -129,7 +129,7 @@ func TestDatabasePolicy(t *testing.T) {
 			if objects := built(t, top, here.Name); slices.ContainsFunc(objects, func(o map[string]any) bool {
 				return o["kind"] == "NetworkPolicy"
 			}) {
-				t.Fatal("a policy that nobody asked for")
+				t.Fatal("a policy was rendered without being requested")
 			}
 			top.Spec.NetworkPolicy = &regions.NetworkPolicy{
 				Clients:    []regions.Peer{{Namespace: "shop"}, {Labels: map[string]string{"db": "yes"}}, {CIDR: "192.0.2.0/24"}},
@@ -137,7 +137,7 @@ func TestDatabasePolicy(t *testing.T) {
 			}
 			objects := built(t, top, here.Name)
 			policy, set := object(t, objects, "NetworkPolicy", top.Metadata.Name), object(t, objects, "StatefulSet", top.Metadata.Name)
-			want(t, "whom it is around", at(policy, "spec", "podSelector"), at(set, "spec", "selector"))
+			want(t, "pod selector", at(policy, "spec", "podSelector"), at(set, "spec", "selector"))
 			labels := map[string]string{}
 			for key, value := range at(set, "spec", "template", "metadata", "labels").(map[string]any) {
 				labels[key] = value.(string)

@@ -144,7 +144,7 @@ func TestEveryFileSaysWhereItComesFrom(t *testing.T) {
 		}
 		if strings.HasPrefix(name, "overlays/") && strings.HasSuffix(name, "/kustomization.yaml") &&
 			!bytes.Contains(data, []byte("quorate-rollout")) {
-			t.Errorf("%s does not tell of the held partition", name)
+			t.Errorf("%s does not mention the pinned partition", name)
 		}
 	}
 }

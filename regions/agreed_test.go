@@ -19,12 +19,12 @@ func TestRecordedByMost(t *testing.T) {
 		fails  bool
 		slots  []ReplicaID
 	}{
-		"nothing is on record":      {nil, "", false, nil},
-		"all agree":                 {[]ClusterState{state("x", one), state("x", one)}, "x", false, one},
-		"one differs":               {[]ClusterState{state("lie", two), state("x", one), state("x", one)}, "x", false, one},
-		"one of two does":           {[]ClusterState{state("lie", two), state("x", one)}, "lie", true, two},
-		"some have nothing yet":     {[]ClusterState{state("", nil), state("x", two), state("", nil)}, "x", false, two},
-		"a run died as it wrote it": {[]ClusterState{state("x", one), state("x", two), state("", nil)}, "x", false, two},
+		"nothing is recorded":      {nil, "", false, nil},
+		"all agree":                {[]ClusterState{state("x", one), state("x", one)}, "x", false, one},
+		"one differs":              {[]ClusterState{state("lie", two), state("x", one), state("x", one)}, "x", false, one},
+		"one of two does":          {[]ClusterState{state("lie", two), state("x", one)}, "lie", true, two},
+		"some have nothing yet":    {[]ClusterState{state("", nil), state("x", two), state("", nil)}, "x", false, two},
+		"a run died while writing": {[]ClusterState{state("x", one), state("x", two), state("", nil)}, "x", false, two},
 	} {
 		id, err := RecordedDatabase(test.states)
 		assert.Equal(t, id, test.id, name)

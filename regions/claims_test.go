@@ -37,7 +37,7 @@ func TestClaimReplica(t *testing.T) {
 	for _, tt := range tests {
 		pool, ordinal, ok := ClaimReplica(tt.claim, tt.pools)
 		if pool != tt.pool || ordinal != tt.ordinal || ok != (tt.pool != "") {
-			t.Errorf("claim %q of %v is of %q %d, %v; want %q %d", tt.claim, tt.pools, pool, ordinal, ok, tt.pool, tt.ordinal)
+			t.Errorf("PVC %q of %v belongs to %q %d, %v; want %q %d", tt.claim, tt.pools, pool, ordinal, ok, tt.pool, tt.ordinal)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func TestClaimIsOfOne(t *testing.T) {
 		claim := ClaimState{Name: name.Draw(t, "template") + "-" + id.Pod()}
 		pool, ordinal, ok := ClaimReplica(claim.Name, pools)
 		if !ok || ordinal != id.Ordinal || len(pool) < len(id.Pool) {
-			t.Fatalf("claim %s of %s is of %s-%d (%v)", claim.Name, id, pool, ordinal, ok)
+			t.Fatalf("PVC %s of %s belongs to %s-%d (%v)", claim.Name, id, pool, ordinal, ok)
 		}
 		state := ClusterState{Cluster: "c", Claims: []ClaimState{claim}}
 		for _, p := range pools {
@@ -62,10 +62,10 @@ func TestClaimIsOfOne(t *testing.T) {
 			return !ClaimOf(state, claim, ReplicaID{Cluster: "c", Pool: p, Ordinal: id.Ordinal})
 		})
 		if !slices.Equal(owners, []string{pool}) {
-			t.Fatalf("claim %s is of %v, ClaimReplica says %s", claim.Name, owners, pool)
+			t.Fatalf("PVC %s belongs to %v, ClaimReplica returns %s", claim.Name, owners, pool)
 		}
 		if got := Claimed(state, nil); len(got) != 1 || got[0].Pool != pool {
-			t.Fatalf("claimed are %v", got)
+			t.Fatalf("replicas with PVCs: %v", got)
 		}
 	})
 }
@@ -86,12 +86,12 @@ func TestEmptied(t *testing.T) {
 		"a record": {func(s []ClusterState) {
 			s[1].Record = Record{Exists: true, Inventory: []ObjectRef{{Kind: "StatefulSet", Name: "bank"}}}
 		}, false},
-		"a record of a run that made nothing": {func(s []ClusterState) {
+		"state of a run that created nothing": {func(s []ClusterState) {
 			s[1].Record = Record{Exists: true, Database: DatabaseRecord{Unverified: "r2"}}
 		}, true},
-		"nobody knows it":    {func(s []ClusterState) { delete(s[0].Record.Clusters, "b") }, false},
-		"nothing installed":  {func(s []ClusterState) { s[0].Record.Database = DatabaseRecord{IntentRun: "r1"} }, false},
-		"an initialised one": {func(s []ClusterState) { s[0].Record.Database = DatabaseRecord{ClusterID: "id"} }, true},
+		"unknown to all clusters": {func(s []ClusterState) { delete(s[0].Record.Clusters, "b") }, false},
+		"nothing installed":       {func(s []ClusterState) { s[0].Record.Database = DatabaseRecord{IntentRun: "r1"} }, false},
+		"an initialised one":      {func(s []ClusterState) { s[0].Record.Database = DatabaseRecord{ClusterID: "id"} }, true},
 		"one that only serves": {func(s []ClusterState) {
 			s[0].Record.Database, s[0].Pods = DatabaseRecord{}, []PodState{{Phase: "Running", Ready: true}}
 		}, true},
@@ -104,7 +104,7 @@ func TestEmptied(t *testing.T) {
 				t.Errorf("emptied: %v", got)
 			}
 			if Emptied(&Topology{}, "a", states) || Emptied(&Topology{}, "c", states) {
-				t.Error("a cluster that has a record, or that was not seen, is taken for an emptied one")
+				t.Error("an unobserved cluster, or one with a state ConfigMap, is treated as emptied")
 			}
 		})
 	}

@@ -53,7 +53,7 @@ func TestInvalidWholeFiles(t *testing.T) {
 		{"voters of a group", group, codeVotersMismatch, 0},
 		{"even group", strings.Replace(strings.Replace(group, ", voters: 5", "", 1), "replicas: 1", "replicas: 2", 1), codeEvenVoters, 12},
 		{"one replica", single, codeUpdatesStopService, 5},
-		{"no promise", generic, codeNothingPromised, 5},
+		{"no survival goal", generic, codeNothingPromised, 5},
 		{
 			"too many replicas", "spec:\n  regions: # here\n" + strings.Repeat("    - {clusters: [{replicas: 1000}]}\n", 11) +
 				"kind: Topology", codeTooManyReplicas, 0,

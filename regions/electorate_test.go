@@ -18,15 +18,15 @@ func TestElectorateNow(t *testing.T) {
 	}
 	all := Voters(topology)
 	if len(all) != len(topology.Spec.Regions) || !slices.IsSorted(all) {
-		t.Fatalf("%v have a vote", all)
+		t.Fatalf("voters: %v", all)
 	}
 	for name, test := range map[string]struct {
 		states []ClusterState
 		want   []string
 	}{
-		"nothing is known": {nil, all},
-		"by the record":    {[]ClusterState{{Record: Record{Clusters: map[string]string{all[0]: "uid"}}}}, all[:1]},
-		"as a Lease says": {
+		"nothing is known":         {nil, all},
+		"from the state ConfigMap": {[]ClusterState{{Record: Record{Clusters: map[string]string{all[0]: "uid"}}}}, all[:1]},
+		"from a Lease": {
 			[]ClusterState{
 				voted(2, []string{"a"}, nil), voted(3, []string{"b"}, nil), {Record: Record{Clusters: map[string]string{all[0]: "uid"}}},
 			}, []string{"b"},

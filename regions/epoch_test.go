@@ -14,14 +14,14 @@ func TestLatestEpoch(t *testing.T) {
 		told []int
 		want int
 	}{
-		"nobody tells one":         {nil, 0},
-		"some know less":           {[]int{7, 9, 0}, 9},
-		"one is far ahead":         {[]int{7, math.MaxInt, 8}, 8},
-		"most are":                 {[]int{epochsApart * 3, epochsApart*3 + 1, 8}, epochsApart*3 + 1},
-		"of two clusters":          {[]int{epochsApart + 9, 8}, 8},
-		"one alone":                {[]int{epochsApart * 2}, epochsApart * 2},
-		"nor one alone at the end": {[]int{math.MaxInt}, 0},
-		"below nothing":            {[]int{-5}, 0},
+		"no epoch recorded":          {nil, 0},
+		"some are behind":            {[]int{7, 9, 0}, 9},
+		"one is far ahead":           {[]int{7, math.MaxInt, 8}, 8},
+		"a majority is far ahead":    {[]int{epochsApart * 3, epochsApart*3 + 1, 8}, epochsApart*3 + 1},
+		"of two clusters":            {[]int{epochsApart + 9, 8}, 8},
+		"one alone":                  {[]int{epochsApart * 2}, epochsApart * 2},
+		"one cluster at the maximum": {[]int{math.MaxInt}, 0},
+		"negative":                   {[]int{-5}, 0},
 	} {
 		assert.Equal(t, LatestEpoch(test.told), test.want, name)
 	}

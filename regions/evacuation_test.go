@@ -17,13 +17,13 @@ func TestEvacuationOf(t *testing.T) {
 		records []map[string]Evacuation
 		want    bool
 	}{
-		"nobody said anything":      {nil, false},
-		"of another cluster":        {[]map[string]Evacuation{{"usw1": on}}, false},
-		"evacuated":                 {[]map[string]Evacuation{nil, {"use1": on}}, true},
-		"restored while one slept":  {[]map[string]Evacuation{{"use1": off}, {"use1": on}}, false},
-		"evacuated once more":       {[]map[string]Evacuation{{"use1": {On: true, At: at(3)}}, {"use1": off}}, true},
-		"for a while":               {[]map[string]Evacuation{{"use1": {On: true, At: at(1), Until: at(11)}}}, true},
-		"for a while that has gone": {[]map[string]Evacuation{{"use1": {On: true, At: at(1), Until: at(10)}}}, false},
+		"nothing recorded":                    {nil, false},
+		"of another cluster":                  {[]map[string]Evacuation{{"usw1": on}}, false},
+		"evacuated":                           {[]map[string]Evacuation{nil, {"use1": on}}, true},
+		"restored while one cluster was down": {[]map[string]Evacuation{{"use1": off}, {"use1": on}}, false},
+		"evacuated once more":                 {[]map[string]Evacuation{{"use1": {On: true, At: at(3)}}, {"use1": off}}, true},
+		"temporary":                           {[]map[string]Evacuation{{"use1": {On: true, At: at(1), Until: at(11)}}}, true},
+		"temporary, expired":                  {[]map[string]Evacuation{{"use1": {On: true, At: at(1), Until: at(10)}}}, false},
 	} {
 		_, got := EvacuationOf("use1", at(10), slices.Values(test.records))
 		assert.Equal(t, got, test.want, name)

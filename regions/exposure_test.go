@@ -129,7 +129,8 @@ func TestExposureIsWhatEnumerationSays(t *testing.T) {
 			l, down := s.layout(unasked, also)
 			b, got := newBrute(l), MembersNow(s.topology, s.states, unasked).Exposure(also...)
 			if want := b.slack(down); got.Slack != want {
-				t.Fatalf("case %d, unasked %d: slack %d, but a placement has %d\n%+v\nwithout %v", n, unasked, got.Slack, want, s, also)
+				t.Fatalf("case %d, unasked %d: quorum margin %d, but a placement has %d\n%+v\nwithout %v", n, unasked, got.Slack, want,
+					s, also)
 			}
 			for _, f := range Failures() {
 				if want := b.survives(f, down); got.Survives[f] != want {

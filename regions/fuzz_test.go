@@ -64,11 +64,11 @@ func usable(t *testing.T, topology *Topology) {
 		t.Fatalf("%d replicas", n)
 	}
 	if s.Survive.Failure != FailureNone && !DeclaredLayout(topology).Exposure(nil).Survives[s.Survive.Failure] {
-		t.Fatalf("promises %s and does not keep it", s.Survive.Failure)
+		t.Fatalf("survival goal %s is not met", s.Survive.Failure)
 	}
 	if s.Survive.WhileUpdating != FailureNone &&
 		!DeclaredLayout(topology).WorstExposure(s.Rollout.MaxUnavailable).Survives[s.Survive.WhileUpdating] {
-		t.Fatalf("promises %s while updating and does not keep it", s.Survive.WhileUpdating)
+		t.Fatalf("survival goal %s while updating is not met", s.Survive.WhileUpdating)
 	}
 	if s.DNS.TTLDuration() <= 0 || s.Rollout.TimeoutDuration() <= 0 || len(s.Rollout.Order) != len(s.Regions) {
 		t.Fatalf("defaults are missing: %+v", s)

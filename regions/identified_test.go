@@ -13,12 +13,12 @@ func TestIdentified(t *testing.T) {
 		recorded []string
 		want     bool
 	}{
-		"all agree":                   {[]string{"uid", "uid", "uid"}, true},
-		"one differs":                 {[]string{"uid", "lie", "uid"}, true},
-		"two differ":                  {[]string{"uid", "former", "former"}, false},
-		"one of two":                  {[]string{"uid", "lie"}, false},
-		"one has nothing on record":   {[]string{"uid", ""}, true},
-		"nobody has it on record yet": {nil, false},
+		"all agree":                 {[]string{"uid", "uid", "uid"}, true},
+		"one differs":               {[]string{"uid", "lie", "uid"}, true},
+		"two differ":                {[]string{"uid", "former", "former"}, false},
+		"one of two":                {[]string{"uid", "lie"}, false},
+		"one has nothing recorded":  {[]string{"uid", ""}, true},
+		"not recorded anywhere yet": {nil, false},
 	} {
 		var states []ClusterState
 		for _, uid := range test.recorded {

@@ -53,12 +53,12 @@ func TestWhoLeaves(t *testing.T) {
 		edit            func(*Topology, []ClusterState)
 		dropped, leaves bool
 	}{
-		"all know it":          {func(*Topology, []ClusterState) {}, true, true},
-		"one has forgotten it": {func(_ *Topology, s []ClusterState) { s[0].Record.Forget("d") }, true, true},
+		"recorded in all clusters": {func(*Topology, []ClusterState) {}, true, true},
+		"one has forgotten it":     {func(_ *Topology, s []ClusterState) { s[0].Record.Forget("d") }, true, true},
 		"most have forgotten it": {
 			func(_ *Topology, s []ClusterState) { s[0].Record.Forget("d"); s[1].Record.Forget("d") }, false, false,
 		},
-		"new records have no say": {
+		"new state ConfigMaps do not vote": {
 			func(_ *Topology, s []ClusterState) { s[0].Record.Clusters, s[1].Record.Clusters = nil, nil }, true, true,
 		},
 		"one has another context": {func(_ *Topology, s []ClusterState) { elsewhere(&s[0], "mine") }, true, true},
@@ -69,7 +69,7 @@ func TestWhoLeaves(t *testing.T) {
 		"each has another UID": {
 			func(_ *Topology, s []ClusterState) { s[0].Record.Clusters["d"], s[1].Record.Clusters["d"] = "x", "y" }, true, false,
 		},
-		"only one says where": {
+		"only one records its location": {
 			func(_ *Topology, s []ClusterState) { s[0].Record.Topologies, s[1].Record.Topologies = "", "" }, true, false,
 		},
 		"it has another name": {

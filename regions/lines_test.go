@@ -30,6 +30,6 @@ spec:
 		t.Errorf("got %v, want %v", got, want)
 	}
 	if got := ReplicaLines([]byte("a: [b"), "t.yaml"); len(got) > 0 {
-		t.Errorf("got %v of what is no YAML", got)
+		t.Errorf("got %v for invalid YAML", got)
 	}
 }

@@ -60,8 +60,8 @@ func TestSlots(t *testing.T) {
 	tests := []struct {
 		name, got, want string
 	}{
-		{"regions in turns", slots(three), "c0-0-0 c1-0-0 c2-0-0 c0-0-1 c1-0-1"},
-		{"clusters of a region in turns", slots(shape{{2, 2}, {1}}), "c0-0-0 c1-0-0 c0-1-0 c0-0-1 c0-1-1"},
+		{"regions round-robin", slots(three), "c0-0-0 c1-0-0 c2-0-0 c0-0-1 c1-0-1"},
+		{"clusters of a region round-robin", slots(shape{{2, 2}, {1}}), "c0-0-0 c1-0-0 c0-1-0 c0-0-1 c0-1-1"},
 		{"too few replicas", slots(shape{{1}, {1, 1}}), "c0-0-0 c1-0-0 c1-1-0 c0-0-0 c1-0-0"},
 		{"no replicas", slots(shape{{0}}), ""},
 		{
@@ -69,7 +69,7 @@ func TestSlots(t *testing.T) {
 			"c2-0-2 c0-0-0 c1-0-1 c1-0-0 c0-0-1",
 		},
 		{
-			"a region goes", slots(shape{{3}, {3}}, "c0-0/db-0", "c1-0/db-0", "c2-0/db-0", "c0-0/db-1", "c1-0/db-1"),
+			"a region is removed", slots(shape{{3}, {3}}, "c0-0/db-0", "c1-0/db-0", "c2-0/db-0", "c0-0/db-1", "c1-0/db-1"),
 			"c0-0-0 c1-0-0 c0-0-2 c0-0-1 c1-0-1",
 		},
 		{
@@ -130,23 +130,23 @@ func TestLiveLayout(t *testing.T) {
 		{"a node without label is in an unknown zone", func(s *ClusterState) {
 			s.Nodes = nil
 		}, "use1/bank-0 use1/bank-1 use1/bank-2", []string{"us-east1-b", "us-east1-c", ""}},
-		{"a replica not born yet is no member", func(s *ClusterState) {
+		{"a replica not yet created is not a member", func(s *ClusterState) {
 			s.StatefulSets[0].Replicas, s.Pods = 2, s.Pods[:2]
 		}, "use1/bank-0 use1/bank-1", []string{"us-east1-b", "us-east1-c"}},
-		{"a replica with a claim was born", func(s *ClusterState) {
+		{"a replica with a PVC is a member", func(s *ClusterState) {
 			s.StatefulSets, s.Pods, s.Claims = nil, nil, []ClaimState{{Name: "data-bank-2"}}
 		}, "use1/bank-2", []string{"us-east1-d"}},
-		{"a claim beyond the topology is a member's", func(s *ClusterState) {
+		{"a PVC beyond the topology counts as a member", func(s *ClusterState) {
 			s.Claims = []ClaimState{{Name: "data-bank-4"}}
 		}, "use1/bank-0 use1/bank-1 use1/bank-2 use1/bank-4", []string{"us-east1-b", "us-east1-c", "us-east1-c", "us-east1-c"}},
-		{"a claim of a pool with a longer name", func(s *ClusterState) {
+		{"a PVC of a pool with a longer name", func(s *ClusterState) {
 			s.StatefulSets = append(s.StatefulSets, StatefulSetState{Name: "big-bank"})
 			s.Claims = []ClaimState{{Name: "data-big-bank-4"}}
 		}, "use1/bank-0 use1/bank-1 use1/bank-2 use1/big-bank-4", []string{"us-east1-b", "us-east1-c", "us-east1-c", "us-east1-c"}},
 		{"a pod beyond the topology votes", func(s *ClusterState) {
 			s.StatefulSets[0].Replicas = 4
 		}, "use1/bank-0 use1/bank-1 use1/bank-2 use1/bank-3", []string{"us-east1-b", "us-east1-c", "us-east1-c", "us-east1-b"}},
-		{"before the installation there is nobody", func(s *ClusterState) { *s = ClusterState{Cluster: "use1"} }, "", nil},
+		{"no members before installation", func(s *ClusterState) { *s = ClusterState{Cluster: "use1"} }, "", nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -87,11 +87,11 @@ func TestSecretsAreNotQuoted(t *testing.T) {
 func TestNameServerInCluster(t *testing.T) {
 	bank, _ := good(t, "bank.yaml")
 	if bank.NameServerInCluster() != nil {
-		t.Error("bank has a name server in its clusters")
+		t.Error("bank has an in-cluster DNS server")
 	}
 	use1, _ := bank.ClusterByName("use1")
 	if got := bank.PodNameServers(use1); !slices.Equal(got, []string{"10.96.0.53"}) {
-		t.Errorf("pods ask %v", got)
+		t.Errorf("pod DNS servers: %v", got)
 	}
 	shop, _ := good(t, "in-cluster.yaml")
 	in := shop.NameServerInCluster()
@@ -100,11 +100,11 @@ func TestNameServerInCluster(t *testing.T) {
 	}
 	par1, _ := shop.ClusterByName("par1")
 	if got := shop.PodNameServers(par1); !slices.Equal(got, []string{"10.96.0.53"}) {
-		t.Errorf("pods ask %v", got)
+		t.Errorf("pod DNS servers: %v", got)
 	}
 	in.PodDNS = "stubDomain"
 	if got := shop.PodNameServers(par1); got != nil {
-		t.Errorf("pods behind a stub-domain ask %v", got)
+		t.Errorf("pod DNS servers with a stub domain: %v", got)
 	}
 }
 

@@ -44,7 +44,7 @@ func TestGoodTopologies(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			topology, problems := good(t, tt.name)
 			if got := topology.Spec.Survive; got != tt.want {
-				t.Errorf("promises %+v, want %+v", got, tt.want)
+				t.Errorf("survival goals %+v, want %+v", got, tt.want)
 			}
 			var codes []string
 			for _, p := range problems {

@@ -51,10 +51,10 @@ func TestComputedPromiseIsTheStrongest(t *testing.T) {
 		s := topology.Spec.Survive
 		declared := DeclaredLayout(topology)
 		if s.Failure != FailureNone && !declared.Exposure(nil).Survives[s.Failure] {
-			t.Fatalf("computed %s, which %v does not keep", s.Failure, layout)
+			t.Fatalf("computed %s, which %v does not meet", s.Failure, layout)
 		}
 		if got := declared.Strongest(1); s.WhileUpdating != got {
-			t.Fatalf("computed %s while updating, the layout keeps %s", s.WhileUpdating, got)
+			t.Fatalf("computed %s while updating, the layout meets %s", s.WhileUpdating, got)
 		}
 		for _, stronger := range Failures()[1+slices.Index(Failures(), s.Failure):] {
 			_, problems := Parse([]byte(cockroach(fmt.Sprintf("{failure: %s}", stronger), layout)), "")

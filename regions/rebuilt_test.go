@@ -17,11 +17,11 @@ func TestRebuiltNow(t *testing.T) {
 		recorded, answers string
 		outdated          bool
 	}{
-		"nobody said anything":              {nil, "one", "two", false},
-		"another one said it":               {[]ClusterState{said("b", "two", 1, "one")}, "one", "two", true},
-		"it says so itself":                 {[]ClusterState{said("a", "two", 1, "one")}, "one", "two", false},
-		"a copy elsewhere, of its own past": {[]ClusterState{said("b", "copy", 1, "first")}, "one", "copy", false},
-		"the one before answers again":      {[]ClusterState{said("b", "two", 1, "one")}, "two", "one", false},
+		"nothing recorded":                        {nil, "one", "two", false},
+		"recorded by another cluster":             {[]ClusterState{said("b", "two", 1, "one")}, "one", "two", true},
+		"recorded by the cluster itself":          {[]ClusterState{said("a", "two", 1, "one")}, "one", "two", false},
+		"a copy elsewhere, of its own past":       {[]ClusterState{said("b", "copy", 1, "first")}, "one", "copy", false},
+		"the previous cluster is reachable again": {[]ClusterState{said("b", "two", 1, "one")}, "two", "one", false},
 		"and that was said": {
 			[]ClusterState{said("b", "two", 1, "one"), said("c", "one", 2, "one", "two")}, "two", "one", true,
 		},
@@ -33,7 +33,7 @@ func TestRebuiltNow(t *testing.T) {
 		},
 	} {
 		if got := RebuiltNow("a", test.states).Replaces(test.recorded, test.answers); got != test.outdated {
-			t.Errorf("%s: %s on record is outdated: %t", name, test.recorded, got)
+			t.Errorf("%s: recorded %s is outdated: %t", name, test.recorded, got)
 		}
 	}
 }

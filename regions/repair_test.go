@@ -203,7 +203,7 @@ func TestSmallestChange(t *testing.T) {
 		if !s.broken() || slices.ContainsFunc(problems, func(p Problem) bool {
 			return p.Code == codeVotersOverReplicas || p.Code == codeNoReplicas
 		}) {
-			t.Skip("keeps its promises, or has another fault")
+			t.Skip("meets its survival goals, or has another error")
 		}
 		if most--; most < 0 {
 			return

@@ -93,10 +93,10 @@ func TestUpdated(t *testing.T) {
 		t.Errorf("publishers %v, want %v", got, want)
 	}
 	if got := topology.NameServers(); !slices.Equal(got, topology.Spec.DNS.Authorities) || len(got) == 0 {
-		t.Errorf("asked are %v, want the name servers that the topology lists", got)
+		t.Errorf("queried %v, want the DNS servers in the topology", got)
 	}
 	topology.Spec.DNS.Authorities = nil
 	if got := topology.NameServers(); !slices.Equal(got, []string{"10.0.0.53:53", "[fd00::53]:53"}) {
-		t.Errorf("asked are %v, want the primaries", got)
+		t.Errorf("queried %v, want the primaries", got)
 	}
 }

@@ -139,7 +139,7 @@ func TestRunsAreBounded(t *testing.T) {
 			t.Errorf("%s: %d runs in %d bytes, the first is %.20q", name, len(list), len(runs), list[0].ID)
 		}
 		if name == "short" && len(list) != mostRuns {
-			t.Errorf("only %d runs have room", len(list))
+			t.Errorf("only %d runs fit", len(list))
 		}
 	}
 }

@@ -108,7 +108,7 @@ func TestSchemaIsNotStricter(t *testing.T) {
 		for _, variant := range variants {
 			ok, err := accepts(strings.Replace(bank, old, variant, 1))
 			if err != nil {
-				t.Errorf("Parse takes %q and the schema does not: %v", variant, err)
+				t.Errorf("Parse accepts %q and the schema does not: %v", variant, err)
 			}
 			if ok {
 				taken++
@@ -116,7 +116,7 @@ func TestSchemaIsNotStricter(t *testing.T) {
 		}
 	}
 	if taken < 80 {
-		t.Errorf("Parse takes only %d of the variants: too few to show anything", taken)
+		t.Errorf("Parse accepts only %d variants: too few for a meaningful test", taken)
 	}
 	if t.Failed() {
 		return
@@ -130,7 +130,7 @@ func TestSchemaIsNotStricter(t *testing.T) {
 			}
 		}
 		if _, err := accepts(text); err != nil {
-			t.Fatalf("Parse takes it and the schema does not: %v\n%s", err, text)
+			t.Fatalf("Parse accepts it and the schema does not: %v\n%s", err, text)
 		}
 	})
 }

@@ -123,10 +123,10 @@ func TestSchemaRefuses(t *testing.T) {
 		}
 		text := []byte(strings.Replace(bank, edit[0], edit[1], 1))
 		if s.Validate(asJSON(t, text)) == nil {
-			t.Errorf("the schema takes %q for %q", edit[1], edit[0])
+			t.Errorf("the schema accepts %q in place of %q", edit[1], edit[0])
 		}
 		if _, problems := Parse(text, ""); len(problems.Errors()) == 0 {
-			t.Errorf("Parse takes %q for %q, and the schema may not be stricter", edit[1], edit[0])
+			t.Errorf("Parse accepts %q in place of %q, and the schema must not be stricter", edit[1], edit[0])
 		}
 	}
 }

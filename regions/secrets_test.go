@@ -129,7 +129,7 @@ func TestWithSecretsOf(t *testing.T) {
 	assert.NilError(t, err)
 	assert.Assert(t, some && !strings.Contains(kept, word), kept)
 	_, problems := Parse([]byte(kept), "")
-	assert.Assert(t, len(problems.Errors()) > 0, "a file with a stand-in would be applied")
+	assert.Assert(t, len(problems.Errors()) > 0, "a file with a placeholder would be applied")
 
 	for name, c := range map[string]struct {
 		today   string
@@ -139,7 +139,7 @@ func TestWithSecretsOf(t *testing.T) {
 		"other values":       {withPatches(t, secretWith("a", "x1"), secretWith("b", "x2")), 0},
 		"another object":     {withPatches(t, secretWith("other", "x1"), secretWith("b", "x2")), 1},
 		"for other clusters": {withPatches(t, secretWith("b", "x1"), secretWith("a", "x2")), 2},
-		"a stand-in":         {kept, 2},
+		"a placeholder":      {kept, 2},
 	} {
 		filled, missing, err := WithSecretsOf(kept, []byte(c.today))
 		assert.NilError(t, err, name)

@@ -33,8 +33,8 @@ func TestSizes(t *testing.T) {
 	aliased := strings.Replace(sized(1, 1), "  - {name: r0", "  - &r {name: r0", 1) + strings.Repeat("  - *r\n", maxClusters)
 	wrong := strings.ReplaceAll(sized(maxClusters+1, 1), "replicas", "replcas")
 	for _, tt := range []struct{ name, text, code, path string }{
-		{"most clusters", sized(maxClusters, 1), "", ""},
-		{"most replicas", sized(maxTotalReplicas/maxPoolReplicas, maxPoolReplicas), "", ""},
+		{"maximum clusters", sized(maxClusters, 1), "", ""},
+		{"maximum replicas", sized(maxTotalReplicas/maxPoolReplicas, maxPoolReplicas), "", ""},
 		{"one cluster more", sized(maxClusters+1, 1), codeTooManyClusters, "spec.regions"},
 		{"a cluster written once", aliased, codeTooManyClusters, "spec.regions"},
 		{"many wrong clusters", wrong, codeTooManyClusters, "spec.regions"},
@@ -54,6 +54,6 @@ func TestSizes(t *testing.T) {
 	if !slices.ContainsFunc(Codes(), func(d CodeDoc) bool {
 		return d.Code == codeTooManyClusters && strings.Contains(d.Meaning, fmt.Sprint(maxClusters))
 	}) {
-		t.Error("the documentation of the code does not tell the bound")
+		t.Error("the documentation of the code does not state the limit")
 	}
 }

@@ -62,7 +62,7 @@ func (e *elections) run() {
 		}
 		if slices.Equal(taken, []string{e.liar}) {
 			if !slices.Equal(wanted, taken) { // else it is alone by the topology too
-				e.t.Fatalf("the liar alone is enough: %+v by %+v", standing, e.known)
+				e.t.Fatalf("the faulty cluster alone is a majority: %+v by %+v", standing, e.known)
 			}
 			continue
 		}
@@ -98,7 +98,7 @@ func (e *elections) mayKeepOut(taken, wanted []string, standing Standing) {
 	})
 	without := first.Carries(func(cluster string) bool { return cluster != e.liar }) // who has the only vote decides
 	if agree && without && len(taken) == len(e.names) {
-		e.t.Fatalf("all are taken, and are not enough for %+v by %+v", standing, e.known)
+		e.t.Fatalf("holding all Leases is not enough for %+v by %+v", standing, e.known)
 	}
 }
 

@@ -74,11 +74,11 @@ func TestStaticClusterHoldsData(t *testing.T) {
 		states []ClusterState
 		want   bool
 	}{
-		"nothing":                         {nil, false},
-		"two of five":                     {[]ClusterState{up("a", 2)}, false},
-		"three of five":                   {[]ClusterState{up("a", 2), up("b", 1)}, true},
-		"nobody, and its ID is on record": {[]ClusterState{{Cluster: "a", Record: Record{Database: DatabaseRecord{ClusterID: "1"}}}}, true},
-		"nobody, and it was installed":    {[]ClusterState{{Cluster: "a", Record: Record{Database: DatabaseRecord{Installed: "r"}}}}, true},
+		"nothing":                 {nil, false},
+		"two of five":             {[]ClusterState{up("a", 2)}, false},
+		"three of five":           {[]ClusterState{up("a", 2), up("b", 1)}, true},
+		"no replica, ID recorded": {[]ClusterState{{Cluster: "a", Record: Record{Database: DatabaseRecord{ClusterID: "1"}}}}, true},
+		"no replica, installed":   {[]ClusterState{{Cluster: "a", Record: Record{Database: DatabaseRecord{Installed: "r"}}}}, true},
 	}
 	for name, test := range tests {
 		if got := HoldsData(top, test.states); got != test.want {
@@ -104,7 +104,7 @@ func TestLiveLayoutOfStaticCluster(t *testing.T) {
 	}
 	down := map[ReplicaID]bool{{Cluster: "b", Pool: "kv", Ordinal: 1}: true, {Cluster: "c", Pool: "kv"}: true}
 	if e := layout.Exposure(down); e.Slack != 0 || !e.Available() {
-		t.Errorf("with two of five never made: %s", e)
+		t.Errorf("with two of five never created: %s", e)
 	}
 	top.Spec.Profile = profileGeneric
 	if n := len(LiveLayout(top, states).Members); n != 3 {

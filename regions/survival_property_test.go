@@ -138,7 +138,7 @@ func TestExposureIsTheWorstPlacement(t *testing.T) {
 		}
 		e := l.Exposure(ids)
 		if want := b.slack(down); e.Slack != want {
-			t.Fatalf("slack %d, but a placement has %d", e.Slack, want)
+			t.Fatalf("quorum margin %d, but a placement has %d", e.Slack, want)
 		}
 		for _, f := range Failures() {
 			if want := b.survives(f, down); e.Survives[f] != want {
@@ -166,7 +166,7 @@ func TestWorstExposureIsTheWorstChoice(t *testing.T) {
 		}
 		e := l.WorstExposure(m)
 		if e.Slack != slack {
-			t.Fatalf("slack %d, but a choice of %d leaves %d", e.Slack, m, slack)
+			t.Fatalf("quorum margin %d, but a choice of %d leaves %d", e.Slack, m, slack)
 		}
 		for _, f := range Failures() {
 			if e.Survives[f] != survives[f] {
@@ -186,7 +186,7 @@ func TestExposureIsMonotone(t *testing.T) {
 			down[l.Members[i].ID] = true
 			after := l.Exposure(down)
 			if after.Slack > before.Slack {
-				t.Fatalf("slack rose from %d to %d", before.Slack, after.Slack)
+				t.Fatalf("quorum margin rose from %d to %d", before.Slack, after.Slack)
 			}
 			for _, f := range Failures() {
 				if after.Survives[f] && !before.Survives[f] {

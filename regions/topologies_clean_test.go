@@ -59,7 +59,7 @@ func TestTopologiesWithoutSecrets(t *testing.T) {
 		assert.NilError(t, err)
 		document := stored(t, after)
 		assert.Assert(t, !strings.Contains(document, word), "%s: %s", name, document)
-		assert.Equal(t, strings.Count(document, `"more": 7`), 2, "%s: what a later version has added is gone: %s", name, document)
+		assert.Equal(t, strings.Count(document, `"more": 7`), 2, "%s: fields added by a later version were dropped: %s", name, document)
 		assert.Equal(t, after.Text(digestOf(plain)), plain, name)
 		assert.Equal(t, strings.Count(document, `"id"`), map[bool]int{true: 2, false: 3}[next == ""], name)
 		if next != "" {
@@ -70,7 +70,7 @@ func TestTopologiesWithoutSecrets(t *testing.T) {
 		}
 		again, err := after.With(next)
 		assert.NilError(t, err)
-		assert.Equal(t, again, after, "%s: a second time something changes", name)
+		assert.Equal(t, again, after, "%s: the second pass made changes", name)
 
 		without, _, err := WithoutSecrets(secret)
 		assert.NilError(t, err)

@@ -34,15 +34,15 @@ func TestHearPauses(t *testing.T) {
 		records []Record
 		paused  bool
 	}{
-		"nobody says anything":                {[]Record{nothing, nothing, nothing}, false},
-		"one says it":                         {[]Record{nothing, said(true, 1), nothing}, true},
-		"one says that it is over":            {[]Record{said(true, 1), said(false, 2), said(true, 1)}, true},
-		"one says so, in the future":          {[]Record{said(true, 1), far, said(true, 1)}, true},
-		"most say that it is over":            {[]Record{said(true, 1), said(false, 2), said(false, 2)}, false},
-		"and it was said again":               {[]Record{said(true, 3), said(false, 2), said(false, 2)}, true},
-		"one of two says that it is over":     {[]Record{said(true, 1), said(false, 2)}, true},
-		"one alone says it":                   {[]Record{said(false, 2)}, false},
-		"one has lost its record and is back": {[]Record{said(false, 2), said(false, 2), {}}, false},
+		"nothing recorded":                  {[]Record{nothing, nothing, nothing}, false},
+		"one records a pause":               {[]Record{nothing, said(true, 1), nothing}, true},
+		"one records the end":               {[]Record{said(true, 1), said(false, 2), said(true, 1)}, true},
+		"one records it with a future time": {[]Record{said(true, 1), far, said(true, 1)}, true},
+		"a majority records the end":        {[]Record{said(true, 1), said(false, 2), said(false, 2)}, false},
+		"paused again":                      {[]Record{said(true, 3), said(false, 2), said(false, 2)}, true},
+		"one of two records the end":        {[]Record{said(true, 1), said(false, 2)}, true},
+		"only one records it":               {[]Record{said(false, 2)}, false},
+		"one is back without its state":     {[]Record{said(false, 2), said(false, 2), {}}, false},
 	} {
 		v, states := voters(test.records...)
 		heard := v.Hear(states)
@@ -60,10 +60,10 @@ func TestHearApprovals(t *testing.T) {
 		records  []Record
 		approved bool
 	}{
-		"most say it":     {[]Record{said("run"), said("run"), said("")}, true},
-		"one says it":     {[]Record{said("run"), {Exists: true}, {Exists: true}}, false},
-		"of another run":  {[]Record{said("run"), said("other"), said("other")}, false},
-		"one of two does": {[]Record{said("run"), {Exists: true}}, false},
+		"a majority records it": {[]Record{said("run"), said("run"), said("")}, true},
+		"one records it":        {[]Record{said("run"), {Exists: true}, {Exists: true}}, false},
+		"of another run":        {[]Record{said("run"), said("other"), said("other")}, false},
+		"one of two does":       {[]Record{said("run"), {Exists: true}}, false},
 	} {
 		v, states := voters(test.records...)
 		assert.Equal(t, Approved(v.Hear(states), "eu", "run"), test.approved, name)
@@ -83,14 +83,14 @@ func TestHearEvacuations(t *testing.T) {
 		away    bool
 		doubt   bool
 	}{
-		"most say it":                {[]Record{said(true, "one", 1), said(true, "one", 1), nothing}, true, false},
-		"one says it":                {[]Record{nothing, said(true, "one", 9), nothing}, false, true},
-		"one says that it is over":   {[]Record{said(true, "one", 1), said(false, "two", 9), said(true, "one", 1)}, true, false},
-		"one of two says it":         {[]Record{said(true, "one", 1), nothing}, true, true},
-		"one of three, one silent":   {[]Record{said(true, "one", 1), nothing, silent}, true, true},
-		"most say that it is over":   {[]Record{said(true, "one", 1), said(false, "two", 2), said(false, "two", 2)}, false, true},
-		"all say that it is over":    {[]Record{said(false, "two", 2), said(false, "two", 2), said(false, "two", 2)}, false, false},
-		"one alone, another rebuilt": {[]Record{said(true, "one", 1), {}}, true, false},
+		"a majority records it":         {[]Record{said(true, "one", 1), said(true, "one", 1), nothing}, true, false},
+		"one records it":                {[]Record{nothing, said(true, "one", 9), nothing}, false, true},
+		"one records the end":           {[]Record{said(true, "one", 1), said(false, "two", 9), said(true, "one", 1)}, true, false},
+		"one of two records it":         {[]Record{said(true, "one", 1), nothing}, true, true},
+		"one of three, one unreachable": {[]Record{said(true, "one", 1), nothing, silent}, true, true},
+		"a majority records the end":    {[]Record{said(true, "one", 1), said(false, "two", 2), said(false, "two", 2)}, false, true},
+		"all record the end":            {[]Record{said(false, "two", 2), said(false, "two", 2), said(false, "two", 2)}, false, false},
+		"one alone, another rebuilt":    {[]Record{said(true, "one", 1), {}}, true, false},
 	} {
 		v, states := voters(test.records...)
 		if len(states) == 3 && len(states[2].Record.Drills) > 0 {

@@ -79,15 +79,15 @@ func TestFindWayBack(t *testing.T) {
 		want   int // the topology; 0: there is none
 		leaves int
 	}{
-		"none is on record": {runs: func(*past) {}},
+		"no run recorded": {runs: func(*past) {}},
 		"an upgrade that failed": {runs: func(p *past) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeFailed, "")
 		}, want: 1, leaves: 2},
-		"an upgrade that is dead": {runs: func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), "", "") }, want: 1, leaves: 2},
-		"one that went well":      {runs: func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, want: 1, leaves: 2},
-		"nothing ended well":      {runs: func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeFailed, "") }},
-		"only the pace is another": {runs: func(p *past) {
+		"an upgrade that died": {runs: func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), "", "") }, want: 1, leaves: 2},
+		"a successful upgrade": {runs: func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, want: 1, leaves: 2},
+		"no successful run":    {runs: func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeFailed, "") }},
+		"only rollout settings differ": {runs: func(p *past) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeDone, "")
 			p.run(slower, OutcomeDone, "")
@@ -99,7 +99,7 @@ func TestFindWayBack(t *testing.T) {
 				p.run(v(1), OutcomeDone, v(2))
 			}, want: 1, leaves: 2,
 		},
-		"after a rollback, what it left is no way back": {
+		"a rolled-back topology is not a rollback target": {
 			runs: func(p *past) {
 				p.run(v(1), OutcomeDone, "")
 				p.run(v(2), OutcomeDone, "")
@@ -115,7 +115,7 @@ func TestFindWayBack(t *testing.T) {
 				p.run(v(2), OutcomeDone, v(3))
 			}, to: "run-1", want: 1, leaves: 2,
 		},
-		"a rollback that died goes on": {
+		"an interrupted rollback resumes": {
 			runs: func(p *past) {
 				p.run(v(1), OutcomeDone, "")
 				p.run(v(2), OutcomeDone, "")
@@ -123,7 +123,7 @@ func TestFindWayBack(t *testing.T) {
 				p.run(v(2), "", v(3))
 			}, want: 2, leaves: 3,
 		},
-		"what no replica ran is no way back": {
+		"a topology that no replica ran is not a rollback target": {
 			runs: func(p *past) {
 				p.run(v(1), OutcomeDone, "")
 				p.untried(v(2))
@@ -137,8 +137,8 @@ func TestFindWayBack(t *testing.T) {
 			p.run(v(2), OutcomeDone, "")
 			p.run(v(3), OutcomeDone, "")
 		}, to: "run-1", want: 1, leaves: 3},
-		"a run that failed":           {runs: func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeDone, "") }, to: "run-1"},
-		"a run that nobody has heard": {runs: func(p *past) { p.run(v(1), OutcomeDone, "") }, to: "run-9"},
+		"a run that failed": {runs: func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeDone, "") }, to: "run-1"},
+		"an unknown run":    {runs: func(p *past) { p.run(v(1), OutcomeDone, "") }, to: "run-9"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -189,10 +189,10 @@ func TestLatestTopology(t *testing.T) {
 		runs func(*past)
 		want int
 	}{
-		"all went well":         {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2},
+		"all succeeded":         {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2},
 		"the last failed":       {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeFailed, "") }, 1},
 		"the last is not tried": {func(p *past) { p.run(v(1), OutcomeDone, ""); p.untried(v(2)) }, 1},
-		"none went well":        {func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeFailed, "") }, 2},
+		"none succeeded":        {func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeFailed, "") }, 2},
 	} {
 		p := &past{t: t}
 		c.runs(p)
@@ -236,13 +236,14 @@ func TestWayBackByMost(t *testing.T) {
 		want   int // the topology; 0: there is no way back
 		doubt  bool
 	}{
-		"nobody lies": {func(*past) {}, []string{"a", "b", "c"}, "", 1, false},
-		"a run of its own": {func(p *past) {
+		"all clusters agree": {func(*past) {}, []string{"a", "b", "c"}, "", 1, false},
+		"one cluster forges a run": {func(p *past) {
 			p.run(v(9), OutcomeDone, "")
 			p.run(v(8), OutcomeFailed, "")
 		}, []string{"a", "b", "c"}, "", 1, false},
-		"a run of its own, by name": {func(p *past) { p.run(v(9), OutcomeDone, "") }, []string{"a", "b", "c"}, "run-3", 9, true},
-		"that a run went well": {func(p *past) {
+		"one cluster forges a run, selected by name": {func(p *past) { p.run(v(9), OutcomeDone, "") }, []string{"a", "b", "c"}, "run-3",
+			9, true},
+		"one cluster forges a success": {func(p *past) {
 			p.ends("run-2", OutcomeDone)
 			p.run(v(3), OutcomeFailed, "")
 		}, []string{"a", "b", "c"}, "", 1, false},
@@ -250,16 +251,16 @@ func TestWayBackByMost(t *testing.T) {
 			p.run(v(9), OutcomeDone, "")
 			p.run(v(8), OutcomeFailed, "")
 		}, []string{"a"}, "", 9, false},
-		"of two, both must say it": {func(p *past) {
+		"two clusters must both agree": {func(p *past) {
 			p.run(v(9), OutcomeDone, "")
 			p.run(v(8), OutcomeFailed, "")
 		}, []string{"a", "b"}, "", 0, false},
-		"and then the run is named":      {func(p *past) { p.run(v(9), OutcomeDone, "") }, []string{"a", "b"}, "run-1", 1, false},
-		"one of two has lost a run":      {func(p *past) { p.forgets("run-2") }, []string{"a", "b"}, "", 0, false},
-		"one of two tells of a rollback": {func(p *past) { p.run(v(1), "", v(2)) }, []string{"a", "b"}, "", 1, false},
-		"the others do not answer":       {func(*past) {}, []string{"a", "x", "y"}, "", 0, false},
-		"and the run is named":           {func(*past) {}, []string{"a", "x", "y"}, "run-1", 1, true},
-		"it tells otherwise of one run":  {func(p *past) { p.changes("run-1", v(9)) }, []string{"a", "b", "c"}, "", 1, false},
+		"and then the run is named":         {func(p *past) { p.run(v(9), OutcomeDone, "") }, []string{"a", "b"}, "run-1", 1, false},
+		"one of two has lost a run":         {func(p *past) { p.forgets("run-2") }, []string{"a", "b"}, "", 0, false},
+		"one of two records a rollback":     {func(p *past) { p.run(v(1), "", v(2)) }, []string{"a", "b"}, "", 1, false},
+		"the others are unreachable":        {func(*past) {}, []string{"a", "x", "y"}, "", 0, false},
+		"and the run is named":              {func(*past) {}, []string{"a", "x", "y"}, "run-1", 1, true},
+		"one cluster disagrees about a run": {func(p *past) { p.changes("run-1", v(9)) }, []string{"a", "b", "c"}, "", 1, false},
 	} {
 		liar := honest()
 		c.lie(liar)
@@ -329,9 +330,9 @@ func TestWayFrom(t *testing.T) {
 		want  int // the topology; 0: there is no way back
 		begun bool
 	}{
-		"an upgrade begins":  {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2, false},
-		"nothing ended well": {func(p *past) { p.run(v(1), OutcomeFailed, "") }, 0, false},
-		"it was cut off": {func(p *past) {
+		"an upgrade begins": {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2, false},
+		"no successful run": {func(p *past) { p.run(v(1), OutcomeFailed, "") }, 0, false},
+		"interrupted": {func(p *past) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeDone, "")
 			p.from(p.run(v(3), "", ""), "run-1")

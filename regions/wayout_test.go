@@ -16,8 +16,8 @@ func TestWayOut(t *testing.T) {
 		want int // the version of now
 		out  *WayOut
 	}{
-		"none is on record": {func(*past) {}, 1, nil},
-		"all is well":       {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2, nil},
+		"no run recorded": {func(*past) {}, 1, nil},
+		"all is well":     {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2, nil},
 		"an upgrade failed": {func(p *past) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeFailed, "")
@@ -26,21 +26,26 @@ func TestWayOut(t *testing.T) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeFailed, "")
 		}, 3, &WayOut{"run-2", "run-1"}},
-		"the former is wanted again": {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeFailed, "") }, 1, nil},
-		"a cluster fell silent":      {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeFailed, ""); p.silence() }, 2, nil},
-		"somebody stopped it":        {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeStopped, "") }, 2, nil},
-		"the installation failed":    {func(p *past) { p.run(v(1), OutcomeFailed, "") }, 1, nil},
+		"the previous topology is wanted again": {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeFailed, "") }, 1, nil},
+		"a cluster became unreachable": {func(p *past) {
+			p.run(v(1), OutcomeDone, "")
+			p.run(v(2), OutcomeFailed,
+				"")
+			p.silence()
+		}, 2, nil},
+		"stopped by a user":       {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeStopped, "") }, 2, nil},
+		"the installation failed": {func(p *past) { p.run(v(1), OutcomeFailed, "") }, 1, nil},
 		"a repair failed": {func(p *past) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeDone, "")
 			p.run(v(2), OutcomeFailed, "")
 		}, 2, nil},
-		"it was put back": {func(p *past) {
+		"rolled back": {func(p *past) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeFailed, "")
 			p.run(v(1), OutcomeDone, v(2))
 		}, 2, nil},
-		"that failed": {func(p *past) {
+		"the rollback failed": {func(p *past) {
 			p.run(v(1), OutcomeDone, "")
 			p.run(v(2), OutcomeFailed, "")
 			p.run(v(1), OutcomeFailed, v(2))

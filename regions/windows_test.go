@@ -29,7 +29,7 @@ func TestWindows(t *testing.T) {
 		"one of two is open":           {[]Window{nights, noon}, "2026-03-02T12:30:00Z", ""},
 		"a whole day":                  {[]Window{sundays}, "2026-03-08T23:59:00Z", ""},
 		"the day after":                {[]Window{sundays}, "2026-03-09T00:00:00Z", "2026-03-15T00:00:00Z"},
-		"the hour that is left out": {
+		"the hour skipped by DST": {
 			[]Window{{From: "02:30", To: "03:30", TimeZone: "Europe/Berlin"}}, "2026-03-29T00:00:00Z", "2026-03-30T00:30:00Z",
 		},
 		"the same day of the next week": {

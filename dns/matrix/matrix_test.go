@@ -88,7 +88,7 @@ func TestQuestions(t *testing.T) {
 			"w1.db.example.com.", "west.db.example.com.",
 		}},
 		{
-			name: "a pod that is not declared has a name until it is gone", pods: append(slices.Clone(all), podAt("w1", 7, "10.3.0.8")),
+			name: "an undeclared pod keeps its record until it is deleted", pods: append(slices.Clone(all), podAt("w1", 7, "10.3.0.8")),
 			has: []string{"address join-7.w1.db.example.com. [w1] 10.3.0.8"},
 		},
 	}
@@ -104,12 +104,12 @@ func TestQuestions(t *testing.T) {
 			}
 			for _, part := range tt.has {
 				if !found(part) {
-					t.Errorf("nobody asks for %q of\n%s", part, strings.Join(texts, "\n"))
+					t.Errorf("no query for %q in\n%s", part, strings.Join(texts, "\n"))
 				}
 			}
 			for _, part := range tt.lack {
 				if found(part) {
-					t.Errorf("%q is asked for:\n%s", part, strings.Join(texts, "\n"))
+					t.Errorf("unexpected query for %q:\n%s", part, strings.Join(texts, "\n"))
 				}
 			}
 			if !slices.Equal(away, tt.away) {
@@ -158,14 +158,14 @@ func TestMatrix(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	})
-	t.Run("one that cannot be asked is one line, of one line", func(t *testing.T) {
+	t.Run("an unreachable server is reported in one line", func(t *testing.T) {
 		doc := asked(t, 0, answers(FromAuthority, "a", 4, right), answers(FromAuthority, "b", 4, lost))
 		if !doc.Wrong() || len(doc.Holes) != 0 || doc.Rows[0].Problem != "" ||
 			doc.Rows[1].Problem != ErrCannotAsk.Error()+": refused again" {
 			t.Errorf("%+v", doc)
 		}
 	})
-	t.Run("a lost answer among others is a hole", func(t *testing.T) {
+	t.Run("a single lost answer is a gap", func(t *testing.T) {
 		doc := asked(t, 0, answers(FromResolver, "a", 4, func(q Question) ([]string, error, bool) {
 			return nil, CannotAsk(errors.New("timeout")), q.Name == "e2.db.example.com."
 		}))
@@ -174,7 +174,7 @@ func TestMatrix(t *testing.T) {
 			t.Errorf("%+v", doc)
 		}
 	})
-	t.Run("one that goes away half-way is one line, and its wrong answer is told", func(t *testing.T) {
+	t.Run("a server that fails midway is one line, and its wrong answer is reported", func(t *testing.T) {
 		var n atomic.Int32
 		doc := asked(t, 0, answers(FromAuthority, "a", 1, func(q Question) ([]string, error, bool) {
 			switch n.Add(1) {
@@ -198,7 +198,7 @@ func TestMatrix(t *testing.T) {
 			t.Errorf("%+v", doc)
 		}
 	})
-	t.Run("who is not asked for other records has no hole there", func(t *testing.T) {
+	t.Run("a server that skips other record types has no gaps", func(t *testing.T) {
 		v := answers(FromReplica, "r", 4, right)
 		v.Asks = func(q Question) bool { return q.Kind == ForAddresses }
 		doc := asked(t, 0, v)
@@ -206,7 +206,7 @@ func TestMatrix(t *testing.T) {
 			t.Errorf("%+v", doc)
 		}
 	})
-	t.Run("what is wrong is asked for again, and that alone", func(t *testing.T) {
+	t.Run("only wrong answers are retried", func(t *testing.T) {
 		var n, total atomic.Int32
 		doc := asked(t, time.Minute, answers(FromResolver, "a", 4, func(q Question) ([]string, error, bool) {
 			total.Add(1)

@@ -131,7 +131,7 @@ func TestLookupAddresses(t *testing.T) {
 	}
 	golden.Assert(t, said.String(), "errors-prove.golden")
 	if (query.Answer{Rcode: "NOERROR", Authoritative: true}).Prove() == nil {
-		t.Error("no address was proven by no address")
+		t.Error("an empty answer was accepted as proof")
 	}
 }
 
@@ -173,7 +173,7 @@ func TestAsksAgain(t *testing.T) {
 	})
 	if _, err := (query.Client{}).LookupAddresses(t.Context(), confused, name); err == nil ||
 		!strings.Contains(err.Error(), "other.example.com.") {
-		t.Errorf("got %v, want a complaint about the question", err)
+		t.Errorf("got %v, want an error about the question", err)
 	}
 }
 

@@ -112,7 +112,7 @@ func TestLookupAddressesOverEnds(t *testing.T) {
 	near, far := net.Pipe()
 	_ = far.Close()
 	if _, err := query.LookupAddressesOver(t.Context(), near, name); err == nil {
-		t.Error("a stream that ended gave an answer")
+		t.Error("a closed stream returned an answer")
 	}
 	other := streamTo(t, func(w mdns.ResponseWriter, q *mdns.Msg) {
 		reply := new(mdns.Msg).SetReply(q)

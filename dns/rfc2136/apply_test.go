@@ -270,6 +270,6 @@ func TestAddressEditedBetween(t *testing.T) {
 		t.Errorf("got %v", errs)
 	}
 	if got := server.holds("_owner.a." + origin); len(got) != 1 {
-		t.Errorf("the ownership is %v: the change was not whole", got)
+		t.Errorf("the ownership record is %v: the change was not atomic", got)
 	}
 }

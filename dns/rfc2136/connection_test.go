@@ -69,7 +69,7 @@ func TestSignatures(t *testing.T) {
 					t.Fatal("no error")
 				}
 				if strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), other) {
-					t.Errorf("the error shows the secret: %v", err)
+					t.Errorf("the error leaks the secret: %v", err)
 				}
 				if got := server.holds("bank-0.use1." + origin); got != nil && test.script == nil {
 					t.Errorf("the zone holds %v", got)
@@ -127,7 +127,7 @@ func TestSilence(t *testing.T) {
 	}
 	p := server.publisher(func(c *rfc2136.Config) { c.Timeout = 20 * time.Millisecond })
 	if err := oneResult(p.Apply(t.Context(), origin, many(1))); err == nil || !strings.Contains(err.Error(), "20ms") {
-		t.Errorf("got %v, want how long it was waited for", err)
+		t.Errorf("got %v, want the timeout in the error", err)
 	}
 }
 

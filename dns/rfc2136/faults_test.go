@@ -45,10 +45,10 @@ func TestServerFaults(t *testing.T) {
 		return fault{}
 	}
 	for name, script := range map[string]func(int, *mdns.Msg) fault{
-		"reply lost after it was done":    first(fault{swallow: true}),
+		"reply lost after the update":     first(fault{swallow: true}),
 		"connection lost before":          first(fault{cut: true}),
 		"SERVFAIL once":                   first(fault{rcode: mdns.RcodeServerFailure}),
-		"SERVFAIL, and yet done":          first(fault{rcode: mdns.RcodeServerFailure, after: true}),
+		"SERVFAIL although applied":       first(fault{rcode: mdns.RcodeServerFailure, after: true}),
 		"SERVFAIL for more than one name": large,
 		"a query lost": func(n int, m *mdns.Msg) fault {
 			return fault{cut: m.Opcode == mdns.OpcodeQuery && n == 1}
@@ -205,7 +205,7 @@ func TestOvertakenBeforeTheProof(t *testing.T) {
 	})
 	var overtaken *dns.OvertakenError
 	if errs := applyAll(t, server.publisher(), owned("a", "10.0.0.1")); !errors.As(errs[0], &overtaken) {
-		t.Errorf("got %v, want that it was overtaken", errs[0])
+		t.Errorf("got %v, want an error about a concurrent change", errs[0])
 	}
 }
 

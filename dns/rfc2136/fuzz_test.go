@@ -33,13 +33,13 @@ func FuzzKeyFile(f *testing.F) {
 		if err != nil {
 			said += err.Error()
 		} else if key.IsZero() || len(key.newMAC().Sum(nil)) < 20 {
-			t.Errorf("key %v signs nothing", key)
+			t.Errorf("key %v cannot sign", key)
 		}
 		if strings.Contains(said, fuzzSecret[:16]) && !strings.Contains(strings.ToLower(key.Name), strings.ToLower(fuzzSecret[:16])) {
-			t.Errorf("the secret shows: %s", said)
+			t.Errorf("the secret leaks: %s", said)
 		}
 		if _, err := ParseKeyValue(text, "", ""); err != nil && strings.Contains(err.Error(), fuzzSecret[:16]) {
-			t.Errorf("the secret shows: %v", err)
+			t.Errorf("the secret leaks: %v", err)
 		}
 	})
 }
@@ -93,7 +93,7 @@ func FuzzReply(f *testing.F) {
 			return
 		}
 		if signed, err := c.verify(wire, m); err == nil || signed {
-			t.Error("a message was believed that answers another request")
+			t.Error("a reply to another request was accepted")
 		}
 		if hex.EncodeToString(wire) != before {
 			t.Error("verifying changed the message")

@@ -128,7 +128,7 @@ func TestPartialApplyIsFinished(t *testing.T) {
 		_, _ = p.Apply(t.Context(), origin, plan.Sets) // whatever it says, the zone counts
 	}
 	if got := server.holds("bank-7.use1." + origin); len(got) != 1 || !strings.HasSuffix(got[0], "192.0.2.7") {
-		t.Errorf("somebody's name became %v", got)
+		t.Errorf("an unowned record changed to %v", got)
 	}
 }
 
@@ -145,7 +145,7 @@ func planned(t *testing.T, p *rfc2136.Publisher, w dns.Wanted) dns.Reconciliatio
 	}
 	for _, s := range plan.Sets {
 		if len(s.Changes) != 2 || s.Changes[0].Action != dns.Create || s.Changes[1].Action != dns.Create {
-			t.Errorf("%s is there in part: %+v", s.Name, s.Changes)
+			t.Errorf("%s was partially applied: %+v", s.Name, s.Changes)
 		}
 	}
 	return plan
@@ -162,9 +162,9 @@ func TestKeyFilesOfOtherHands(t *testing.T) {
 		good       bool
 	}{
 		{"a line, CRLF", "# mine\r\nquorate-key:" + secret + "\r\n", true},
-		{"a line with a mark", "\ufeffquorate-key:" + secret, true},
-		{"BIND's with a mark and CRLF", "\ufeff// mine\r\n" + bind + " # mine\r\n", true},
-		{"Knot's with a mark and CRLF", "\ufeff" + strings.ReplaceAll(knot, "\n", "\r\n"), true},
+		{"a line with a BOM", "\ufeffquorate-key:" + secret, true},
+		{"BIND format with BOM and CRLF", "\ufeff// mine\r\n" + bind + " # mine\r\n", true},
+		{"Knot format with BOM and CRLF", "\ufeff" + strings.ReplaceAll(knot, "\n", "\r\n"), true},
 		{"UTF-16", utf16, true},
 		{"nothing but a comment", "# mine\r\n", false},
 		{"name and secret changed", secret + ":bank", false},
@@ -181,7 +181,7 @@ func TestKeyFilesOfOtherHands(t *testing.T) {
 		})
 	}
 	if strings.Contains(strings.ToLower(said.String()), strings.ToLower(secret[:8])) {
-		t.Errorf("the secret shows in\n%s", said.String())
+		t.Errorf("the secret leaks in\n%s", said.String())
 	}
 	golden.Assert(t, said.String(), "errors-key-files-of-others.golden")
 }

@@ -106,7 +106,7 @@ func TestBadKeyFiles(t *testing.T) {
 		fmt.Fprintln(&said, err)
 	}
 	if strings.Contains(said.String(), secret[:10]) {
-		t.Errorf("the secret shows in\n%s", said.String())
+		t.Errorf("the secret leaks in\n%s", said.String())
 	}
 	golden.Assert(t, said.String(), "errors-key-files.golden")
 }
@@ -149,7 +149,7 @@ func TestParseKeyValue(t *testing.T) {
 		}
 	}
 	if strings.Contains(said.String(), secret[:10]) {
-		t.Errorf("the secret shows in\n%s", said.String())
+		t.Errorf("the secret leaks in\n%s", said.String())
 	}
 	golden.Assert(t, said.String(), "errors-key-value.golden")
 }
@@ -181,6 +181,6 @@ func TestSecretsDoNotShow(t *testing.T) {
 		}
 	}
 	if !strings.Contains(out.String(), "q. (hmac-sha256)") {
-		t.Error("not even the key's name shows")
+		t.Error("the key name is missing from the output")
 	}
 }

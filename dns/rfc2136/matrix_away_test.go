@@ -60,7 +60,7 @@ func restarted(c *cell, again func(*cell)) {
 		c.Fatal("Apply did not end within 30 s of the server's return")
 	}
 	if line.dials.Load() < 2 {
-		c.Error("the connection outlived the server: it did not go amid the call")
+		c.Error("the connection was not interrupted during the call")
 	}
 	if len(failed) > 0 {
 		c.note("%d names unknown, then planned anew", len(failed))
@@ -106,9 +106,9 @@ func (c *cell) told(sets []dns.ChangeSet, failed map[string]error) {
 		_, conflict := errors.AsType[*dns.ConflictError](err)
 		switch there := held[s.Name+" A"] != nil; {
 		case err == nil && !there:
-			c.Errorf("%s was reported done, and is not there", s.Name)
+			c.Errorf("%s was reported as applied, but does not exist", s.Name)
 		case conflict:
-			c.Errorf("%s: a conflict with ourselves: %v", s.Name, err)
+			c.Errorf("%s: conflict with the publisher's own update: %v", s.Name, err)
 		case err != nil && !strings.Contains(err.Error(), c.Address):
 			c.Errorf("%s: the error does not name the server: %v", s.Name, err)
 		}
@@ -136,7 +136,7 @@ func down(c *cell) {
 		}
 	}
 	if took := time.Since(began); took > 10*time.Second {
-		c.Errorf("it took %v to tell", took)
+		c.Errorf("reporting the failure took %v", took)
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), 200*time.Millisecond)
 	defer cancel()

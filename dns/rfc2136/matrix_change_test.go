@@ -156,7 +156,7 @@ func editedBetween(c *cell) {
 		}
 	}
 	if err := failed["bank-3.use1."+zone]; err != nil {
-		c.Errorf("a name that nobody edited was kept back: %v", err)
+		c.Errorf("an unedited name was not applied: %v", err)
 	}
 	now := append(replaced(after(bank0(), fourth), edited), theirs, after(other)[1])
 	c.expect(now...)

@@ -45,7 +45,7 @@ func above(c *cell) {
 	c.mustApply(p, gone(region))
 	c.expect(after(below)...)
 	if out := c.dig("use1."+zone, "A"); !strings.Contains(out, "status: NOERROR") {
-		c.Errorf("a name with names below it is denied: %s", out)
+		c.Errorf("an empty non-terminal is denied: %s", out)
 	}
 	c.mustApply(p, region, ports())
 	c.expect(after(below, region, ports())...)
@@ -105,11 +105,11 @@ func cutAbove(c *cell) {
 			c.Errorf("%s: the publisher says %v, and dig finds it: %v", name, failed[name], holds)
 		}
 		if holds {
-			c.note("%s answers all the same", strings.SplitN(name, ".", 2)[1])
+			c.note("%s still resolves", strings.SplitN(name, ".", 2)[1])
 		}
 	}
 	if failed[other.Name] != nil {
-		c.Errorf("another name was kept back: %v", failed[other.Name])
+		c.Errorf("another name was not applied: %v", failed[other.Name])
 	}
 }
 
@@ -171,7 +171,7 @@ func policies(c *cell) {
 			c.Fatalf("%s: %v", what, err)
 		}
 		if again, err := dns.Reconcile(wanted, snapshot, dns.Options{}); err != nil || len(again.Sets) > 0 {
-			c.Errorf("%s, what was just made is planned again: %+v, %v", what, again.Sets, err)
+			c.Errorf("%s, records just created are planned again: %+v, %v", what, again.Sets, err)
 		}
 		c.mustApply(p, gone(plan.Sets[0]))
 	}
@@ -234,7 +234,7 @@ func blindSigned(c *cell) {
 		c.Fatalf("Read: %v", err)
 	}
 	if snapshot.Blind == "" {
-		c.Error("what was not seen is not told")
+		c.Error("the incomplete read is not reported")
 	}
 	c.compare("the publisher reads", flat(snapshot.Sets), flat(after(bank0(), ports(), address("use1", "10.0.0.1"))))
 	c.mustApply(p, gone(ports()))

@@ -140,7 +140,7 @@ func cname(c *cell) {
 	}
 	c.compare("dig sees", left, flat([]dns.RecordSet{alias}))
 	if failed := c.apply(p, fresh, other); failed[other.Name] != nil {
-		c.Errorf("a CNAME elsewhere keeps %s back: %v", other.Name, failed[other.Name])
+		c.Errorf("an unrelated CNAME blocks %s: %v", other.Name, failed[other.Name])
 	}
 	if !slices.ContainsFunc(c.read(p).Sets, func(s dns.RecordSet) bool { return s.Name == alias.Name && s.Type == "CNAME" }) {
 		c.Error("the CNAME was not read")
@@ -161,13 +161,13 @@ func wildcard(c *cell) {
 			c.Errorf("%s, the wildcard does not show: %v", what, sets)
 		}
 		if slices.ContainsFunc(sets, func(s dns.RecordSet) bool { return s.Name == name }) {
-			c.Errorf("%s, what the wildcard answers shows as a record: %v", what, sets)
+			c.Errorf("%s, a wildcard answer is listed as a record: %v", what, sets)
 		}
 	}
 	// Planned on what the wildcard answers, as if a record were there.
 	err = c.apply(p, changed(set("bank-0.use1", dns.TypeA, 60, "192.0.2.9"), "10.0.0.1"))[name]
 	if !isConflict(err) {
-		c.Errorf("a change of what only the wildcard says: got %v, want a conflict", err)
+		c.Errorf("update of a name that only the wildcard matches: got %v, want a conflict", err)
 	}
 	c.expect(star)
 	if err := c.apply(p, address("bank-0.use1", "10.0.0.1"))[name]; err != nil {
@@ -188,7 +188,7 @@ func transferRefused(c *cell) {
 	}
 	if !strings.Contains(snapshot.Blind, "BADKEY") && !strings.Contains(snapshot.Blind, "NOTAUTH") &&
 		!strings.Contains(snapshot.Blind, "REFUSED") {
-		c.Errorf("it is not said what the server answered: %q", snapshot.Blind)
+		c.Errorf("the server's response is not reported: %q", snapshot.Blind)
 	}
 	c.compare("the publisher reads", flat(snapshot.Sets), flat(after(bank0(), ports())))
 	if out := c.dig(zone, "AXFR"); !strings.Contains(out, "Transfer failed") {

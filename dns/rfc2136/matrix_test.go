@@ -183,7 +183,7 @@ func (c *cell) read(p *rfc2136.Publisher) dns.Snapshot {
 		c.Fatalf("Read: %v", err)
 	}
 	if snapshot.Blind != "" {
-		c.Fatalf("the zone was not read whole: %s", snapshot.Blind)
+		c.Fatalf("the zone was read incompletely: %s", snapshot.Blind)
 	}
 	return snapshot
 }

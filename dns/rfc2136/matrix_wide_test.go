@@ -86,7 +86,7 @@ func services(c *cell, n int) {
 	srv, other := made("_sql._tcp", set("_sql._tcp", "SRV", 30, values...)), address("bank-0.use1", "10.0.0.1")
 	failed := c.apply(c.publisher(), srv, other)
 	if failed[other.Name] != nil {
-		c.Errorf("another name was kept back: %v", failed[other.Name])
+		c.Errorf("another name was not applied: %v", failed[other.Name])
 	}
 	if err := failed[srv.Name]; err != nil {
 		if n <= 100 || c.Kind != servers.BIND {

@@ -174,7 +174,7 @@ func (p *primary) handle(wire []byte) (replies [][]byte, closes bool) {
 	defer p.mu.Unlock()
 	m := new(mdns.Msg)
 	if err := m.Unpack(wire); err != nil {
-		p.t.Errorf("the publisher sent what cannot be read: %v", err)
+		p.t.Errorf("the publisher sent an unparsable message: %v", err)
 		return nil, true
 	}
 	reply := new(mdns.Msg)

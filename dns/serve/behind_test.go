@@ -37,32 +37,32 @@ func TestBehind(t *testing.T) {
 	}
 	const shortly, long = 50 * time.Millisecond, 30 * time.Second
 	if got := behind(long); got != "" {
-		t.Errorf("all is told, and %q is behind", got)
+		t.Errorf("all events delivered: lagging clusters are %q", got)
 	}
 	changed := newSlice("s", "bank-headless", slicePod("bank-0", "c", "10.1.0.9"))
 	changed.ResourceVersion = "2"
 	use1.set(t, changed)
 	if got := behind(shortly); got != "use1" {
-		t.Errorf("a change is not told, and %q is behind", got)
+		t.Errorf("change not delivered: lagging clusters are %q", got)
 	}
 	time.AfterFunc(shortly, func() { stream.Modify(changed) })
 	got := behind(long)
 	view, _ := server.View()
 	if got != "" || !slices.ContainsFunc(view.Endpoints, func(e dns.Endpoint) bool { return e.IPs[0] == "10.1.0.9" }) {
-		t.Errorf("it was told by then; behind: %q, known: %v", got, view.Endpoints)
+		t.Errorf("event delivered in time: lagging %q, endpoints %v", got, view.Endpoints)
 	}
 	if err := api.Delete(t.Context(), "gone", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if got := behind(shortly); got != "use1" {
-		t.Errorf("a deletion is not told, and %q is behind", got)
+		t.Errorf("deletion not delivered: lagging clusters are %q", got)
 	}
 	stream.Delete(gone)
 	if got := behind(long); got != "" {
-		t.Errorf("it was told, and %q is behind", got)
+		t.Errorf("deletion delivered: lagging clusters are %q", got)
 	}
 	use1.down.Store(true)
 	if got := behind(long); got != "use1" {
-		t.Errorf("it does not answer, and %q is behind", got)
+		t.Errorf("cluster unreachable: lagging clusters are %q", got)
 	}
 }

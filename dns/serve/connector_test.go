@@ -88,13 +88,13 @@ func TestLogTellsOfTheNextFailure(t *testing.T) {
 		Now:     func() time.Time { return time.Unix(1_700_000_000+60*passed.Load(), 0) },
 		Sources: []serve.Source{{Cluster: "euw1", Namespace: namespace, Connector: later, Services: euw1.source().Services}},
 	})
-	waitFor(t, "word of the missing credentials", func() bool { return log.count(errNoCredentials.Error()) == 1 })
+	waitFor(t, "a log entry for the missing credentials", func() bool { return log.count(errNoCredentials.Error()) == 1 })
 	later.set(euw1.client)
-	waitFor(t, "word of what failed with them", func() bool { return log.count(errDown.Error()) == 1 })
+	waitFor(t, "a log entry for the failure with credentials", func() bool { return log.count(errDown.Error()) == 1 })
 	passed.Store(10)
-	waitFor(t, "word of a failure that goes on", func() bool { return log.count(" for=10m0s") == 1 })
+	waitFor(t, "a log entry for the ongoing failure", func() bool { return log.count(" for=10m0s") == 1 })
 	euw1.down.Store(false)
-	waitFor(t, "word of its end", func() bool { return log.count("level=WARN") == 4 })
+	waitFor(t, "a log entry for the recovery", func() bool { return log.count("level=WARN") == 4 })
 	golden.Assert(t, log.lines("WARN"), "log-never-read.golden")
 }
 
@@ -116,7 +116,7 @@ func TestListIsNoWatch(t *testing.T) {
 	waitFor(t, "a few attempts", func() bool { return watches.Load() > 4 })
 	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
 	if log.count("level=WARN") != 1 || server.Status()[0].Err == nil {
-		t.Errorf("%v is told, and said\n%s", server.Status()[0].Err, log.lines("WARN"))
+		t.Errorf("status is %v, log:\n%s", server.Status()[0].Err, log.lines("WARN"))
 	}
 }
 
@@ -124,7 +124,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%s did not come", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
@@ -159,7 +159,7 @@ func TestServeHealth(t *testing.T) {
 	}
 	if _, err := serve.ListenHealth(t.Context(), listener.Addr().String()); err == nil ||
 		!strings.Contains(err.Error(), listener.Addr().String()) {
-		t.Errorf("a taken address: %v", err)
+		t.Errorf("address in use: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -174,6 +174,6 @@ func TestServeHealth(t *testing.T) {
 	}
 	cancel()
 	if err := <-done; err != nil {
-		t.Errorf("it ends with %v", err)
+		t.Errorf("the server exited with %v", err)
 	}
 }

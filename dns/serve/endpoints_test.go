@@ -65,6 +65,6 @@ func TestCopiesOfOtherClusters(t *testing.T) {
 	}
 	eventually(t, address, "use1."+origin, "NOERROR[10.1.0.1 10.1.0.2 10.1.0.3]")
 	if log.count(" manager=") != 2 || log.count("mesh-controller.cilium.io") != 1 || log.count("karmada.io") != 1 {
-		t.Errorf("whose slices are left out is to be told once for each:\n%s", log.lines("INFO"))
+		t.Errorf("want one log entry for each manager of ignored slices:\n%s", log.lines("INFO"))
 	}
 }

@@ -27,24 +27,24 @@ func TestOddQueries(t *testing.T) {
 		query []byte
 		want  int
 	}{
-		"as usual":                    {query(func(*mdns.Msg) {}), mdns.RcodeSuccess},
-		"a reply":                     {query(func(m *mdns.Msg) { m.Response = true }), silence},
-		"a reply that is cut":         {query(func(m *mdns.Msg) { m.Response = true })[:20], silence},
-		"a header cut off":            {make([]byte, headerSize-1), silence},
-		"a question cut off":          {query(func(*mdns.Msg) {})[:20], mdns.RcodeFormatError},
-		"an EDNS version to come":     {query(func(m *mdns.Msg) { m.IsEdns0().SetVersion(7) }), mdns.RcodeBadVers},
-		"an option that nobody knows": {query(option(&mdns.EDNS0_LOCAL{Code: 65001, Data: []byte("x")})), mdns.RcodeSuccess},
-		"asked for its name":          {query(option(&mdns.EDNS0_NSID{Code: mdns.EDNS0NSID})), mdns.RcodeSuccess},
+		"as usual":              {query(func(*mdns.Msg) {}), mdns.RcodeSuccess},
+		"a reply":               {query(func(m *mdns.Msg) { m.Response = true }), silence},
+		"a reply that is cut":   {query(func(m *mdns.Msg) { m.Response = true })[:20], silence},
+		"a header cut off":      {make([]byte, headerSize-1), silence},
+		"a question cut off":    {query(func(*mdns.Msg) {})[:20], mdns.RcodeFormatError},
+		"a future EDNS version": {query(func(m *mdns.Msg) { m.IsEdns0().SetVersion(7) }), mdns.RcodeBadVers},
+		"an unknown option":     {query(option(&mdns.EDNS0_LOCAL{Code: 65001, Data: []byte("x")})), mdns.RcodeSuccess},
+		"asked for its name":    {query(option(&mdns.EDNS0_NSID{Code: mdns.EDNS0NSID})), mdns.RcodeSuccess},
 		"with a cookie": {
 			query(option(&mdns.EDNS0_COOKIE{Code: mdns.EDNS0COOKIE, Cookie: "0011223344556677"})), mdns.RcodeSuccess,
 		},
-		"an operation not assigned": {query(func(m *mdns.Msg) { m.Opcode = 9 }), mdns.RcodeNotImplemented},
-		"two questions":             {query(func(m *mdns.Msg) { m.Question = append(m.Question, m.Question[0]) }), mdns.RcodeFormatError},
-		"no question":               {query(func(m *mdns.Msg) { m.Question = nil }), mdns.RcodeFormatError},
+		"an unassigned opcode": {query(func(m *mdns.Msg) { m.Opcode = 9 }), mdns.RcodeNotImplemented},
+		"two questions":        {query(func(m *mdns.Msg) { m.Question = append(m.Question, m.Question[0]) }), mdns.RcodeFormatError},
+		"no question":          {query(func(m *mdns.Msg) { m.Question = nil }), mdns.RcodeFormatError},
 		"class CHAOS": {query(func(m *mdns.Msg) {
 			m.Question[0] = mdns.Question{Name: "version.bind.", Qtype: mdns.TypeTXT, Qclass: mdns.ClassCHAOS}
 		}), mdns.RcodeRefused},
-		"a name of pointers to itself": {
+		"a compression pointer loop": {
 			append(query(func(*mdns.Msg) {})[:headerSize], 0xc0, headerSize, 0, 1, 0, 1), mdns.RcodeFormatError,
 		},
 	}

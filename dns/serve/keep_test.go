@@ -101,7 +101,7 @@ func TestKeptAtTheEnd(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	end()
 	if server.keep(ctx); state.saves != 1 {
-		t.Errorf("kept %d times, want once", state.saves)
+		t.Errorf("saved %d times, want once", state.saves)
 	}
 }
 
@@ -145,11 +145,10 @@ func TestNoChangeIsKeptLate(t *testing.T) {
 				time.Sleep(5 * saveAfter)
 				synctest.Wait()
 				if got := state.seeds(t); !slices.Equal(got, []knownSeed{{"use1", "bank", want}}) {
-					t.Errorf("after %s the seeds are kept as %v, those of ordinal %d are wanted; %d saves", 5*saveAfter, got, want,
-						state.saves)
+					t.Errorf("after %s the saved seeds are %v, want those of ordinal %d; %d saves", 5*saveAfter, got, want, state.saves)
 				}
 				if state.saves > 2 {
-					t.Errorf("it was kept %d times", state.saves)
+					t.Errorf("the state was saved %d times", state.saves)
 				}
 				cancel()
 				<-done

@@ -66,22 +66,22 @@ func TestLearnsFromWhoIsNotCutOff(t *testing.T) {
 		cutOff := time.Now()
 		w.attempted(t.Context(), "watch", errors.New("no route to host"))
 		tell("10.9.0.1", cutOff.Add(-time.Hour))
-		expect("cut off, and told of what was before", "10.1.0.1")
+		expect("disconnected, shared state is older", "10.1.0.1")
 		tell("10.1.0.2", time.Now())
-		expect("cut off, and told of what came later", "10.1.0.2")
+		expect("disconnected, shared state is newer", "10.1.0.2")
 		w.reads(true)
 		w.attempted(t.Context(), "watch", nil)
-		expect("being read anew", "10.1.0.2")
+		expect("during the re-read", "10.1.0.2")
 		read("10.1.0.3")
-		expect("read anew", "10.1.0.3")
+		expect("after the re-read", "10.1.0.3")
 		w.attempted(t.Context(), "watch", errors.New("no route to host"))
 		tell("10.9.0.1", time.Now().Add(time.Hour))
-		expect("told by a clock that is ahead", "10.9.0.1")
+		expect("shared by a server whose clock is ahead", "10.9.0.1")
 		w.attempted(t.Context(), "watch", nil)
 		if err := w.Bookmark("2"); err != nil {
 			t.Error(err)
 		}
-		expect("watched as if nothing had been", "10.1.0.3")
+		expect("watch resumed", "10.1.0.3")
 	})
 }
 

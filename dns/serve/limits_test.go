@@ -54,7 +54,7 @@ func TestLimiter(t *testing.T) {
 		t.Error("one client is counted as two")
 	}
 	if newLimiter(Limits{QueriesPerSecond: -1}.filled()) != nil {
-		t.Error("a limit that was lifted limits")
+		t.Error("the limit applies after it was removed")
 	}
 }
 
@@ -109,7 +109,7 @@ func TestOverTheLimit(t *testing.T) {
 		t.Errorf("answers of %v octets", sizes)
 	}
 	if r.counters.drops[truncatedOverLimit].Load() != 2 || r.counters.drops[droppedOverLimit].Load() != 2 {
-		t.Error("they are not counted")
+		t.Error("rate-limited queries are not counted")
 	}
 	if out := r.answerOne(nil, []byte("garbage of some length"), from, 1); len(out) > 0 {
 		t.Errorf("garbage over the limit got %q", out)
@@ -178,7 +178,7 @@ func TestStreams(t *testing.T) {
 	nonsense := dial()
 	_, _ = nonsense.Write([]byte{0, 1, 0})
 	if _, err := nonsense.Read(make([]byte, 1)); err == nil {
-		t.Error("nonsense was answered")
+		t.Error("a malformed query was answered")
 	}
 	metrics := func() string {
 		recorder := httptest.NewRecorder()
@@ -189,7 +189,7 @@ func TestStreams(t *testing.T) {
 	for deadline := time.Now().Add(20 * time.Second); !strings.Contains(metrics(),
 		"\nquorate_dns_tcp_connections 0\n"); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("connections that ended are counted:\n%s", metrics())
+			t.Fatalf("closed connections are counted:\n%s", metrics())
 		}
 	}
 	for _, want := range []string{

@@ -90,7 +90,7 @@ func TestMisplacedRecords(t *testing.T) {
 					t.Errorf("got %s", reply)
 				}
 				if _, ok := a.read(query); ok {
-					t.Error("a transfer would be taken up")
+					t.Error("a transfer would be started")
 				}
 			}
 		})
@@ -99,6 +99,6 @@ func TestMisplacedRecords(t *testing.T) {
 	m.Extra = []mdns.RR{opt()}
 	m.Extra = append(m.Extra, signed(m))
 	if query, ok := a.read(pack(m)); !ok || !query.signed.valid() {
-		t.Error("a signature in its place is not taken")
+		t.Error("a correctly placed signature is rejected")
 	}
 }

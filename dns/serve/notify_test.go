@@ -71,7 +71,7 @@ func (s secondary) next(t *testing.T) uint32 {
 	case serial := <-s.told:
 		return serial
 	case <-time.After(20 * time.Second):
-		t.Fatal("the secondary was not told")
+		t.Fatal("the secondary was not notified")
 		return 0
 	}
 }
@@ -92,7 +92,7 @@ func TestNotify(t *testing.T) {
 	waitFor(t, "the first cluster", func() bool { return server.Synced("use1") })
 	select {
 	case <-signed.told:
-		t.Error("the secondary was told before every cluster was read")
+		t.Error("the secondary was notified before every cluster was read")
 	case <-time.After(300 * time.Millisecond):
 	}
 	euw1.down.Store(false)
@@ -100,7 +100,7 @@ func TestNotify(t *testing.T) {
 		t.Fatal(err)
 	}
 	if serial := signed.next(t); serial != server.Zone().Serial() {
-		t.Errorf("told of %d at %d", serial, server.Zone().Serial())
+		t.Errorf("notified of serial %d at %d", serial, server.Zone().Serial())
 	}
 	began := time.Now()
 	for i := range 50 {
@@ -113,7 +113,7 @@ func TestNotify(t *testing.T) {
 	}
 	took := time.Since(began)
 	if most := int(took/(200*time.Millisecond)) + 1; times > most {
-		t.Errorf("told %d times of 50 changes within %s, want at most %d times", times, took, most)
+		t.Errorf("%d notifications for 50 changes within %s, want at most %d", times, took, most)
 	}
 	for told := 0; told < 3 || last != server.Zone().Serial(); told++ { // again until it acknowledges, and in the end of the last one
 		last = slow.next(t)
@@ -131,6 +131,6 @@ func TestNotifyIsAcknowledgedByTheKey(t *testing.T) {
 		},
 	})
 	if first, second := told.next(t), told.next(t); first != second {
-		t.Errorf("told of %d, then of %d", first, second)
+		t.Errorf("notified of %d, then of %d", first, second)
 	}
 }

@@ -64,7 +64,7 @@ func transferAtPace(t *testing.T, pause time.Duration) (held time.Duration, octe
 	err = <-done
 	synctest.Wait()
 	if len(group.transfers.running) != 0 {
-		t.Error("its place is taken still")
+		t.Error("the transfer slot was not released")
 	}
 	return held, octets, err
 }
@@ -76,11 +76,11 @@ func TestTransferPace(t *testing.T) {
 		idle := Limits{}.filled().Idle
 		held, octets, err := transferAtPace(t, idle-time.Second)
 		if most := 2*idle + time.Duration(octets/transferFloor)*time.Second; !errors.Is(err, os.ErrDeadlineExceeded) || held > most {
-			t.Errorf("a reader that dawdles had its place for %s and %d octets, at most %s is wanted: %v", held, octets, most, err)
+			t.Errorf("a slow reader held its slot for %s and %d octets, want at most %s: %v", held, octets, most, err)
 		}
 		_, octets, err = transferAtPace(t, 200*time.Millisecond)
 		if err != nil {
-			t.Errorf("a reader on a bad line was left after %d octets: %v", octets, err)
+			t.Errorf("a reader on a slow link was disconnected after %d octets: %v", octets, err)
 		}
 	})
 }

@@ -44,7 +44,7 @@ func TestRefreshIsNoTransfer(t *testing.T) {
 		t.Errorf("got %s", reply)
 	}
 	if reply := overTCP(t, zones, &a, new(mdns.Msg).SetIxfr(testZone+".", present-1, "a.", "b.")); reply.Rcode != mdns.RcodeServerFailure {
-		t.Errorf("there is no place for a transfer: got %s", reply)
+		t.Errorf("no free transfer slot: got %s", reply)
 	}
 	if c := zones.counters; c.incremental.Load() != 0 || c.full.Load() != 0 || c.refused.Load() != 1 {
 		t.Errorf("%d, %d transfers and %d refusals are counted", c.incremental.Load(), c.full.Load(), c.refused.Load())

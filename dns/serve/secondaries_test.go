@@ -16,7 +16,7 @@ func TestFollowers(t *testing.T) {
 	target, other := NotifyTarget{Address: "192.0.2.1:53"}, NotifyTarget{Address: "[fe80::1%eth0]:53"}
 	f := newFollowers([]NotifyTarget{target, other})
 	if f.has(target, 0) {
-		t.Error("it has a serial before it came")
+		t.Error("the secondary has a serial before its first request")
 	}
 	f.sent(netip.MustParseAddr("::ffff:192.0.2.1"), 1<<32-1)
 	f.sent(netip.MustParseAddr("192.0.2.2"), 7)
@@ -26,10 +26,10 @@ func TestFollowers(t *testing.T) {
 		}
 	}
 	if f.has(other, 7) || len(f) != 2 {
-		t.Errorf("one that never came has a serial, or strangers are remembered: %v", f)
+		t.Errorf("an unseen secondary has a serial, or unknown clients are tracked: %v", f)
 	}
 	if f.sent(netip.MustParseAddr("fe80::1%eth1"), 7); !f.has(other, 7) {
-		t.Error("one that came is not known again")
+		t.Error("a known secondary is not recognised")
 	}
 }
 
@@ -40,7 +40,7 @@ func TestFollowersAtOneAddress(t *testing.T) {
 	f.sent(netip.MustParseAddr("192.0.2.1"), 7)
 	for _, target := range targets {
 		if f.has(target, 7) {
-			t.Errorf("%s is taken for the one that came", target.Address)
+			t.Errorf("%s is mistaken for the secondary that connected", target.Address)
 		}
 	}
 }
@@ -78,22 +78,22 @@ func TestSecondaryAhead(t *testing.T) {
 		query     *mdns.Msg
 		said      int
 	}{
-		{"it has all", TCP, has(served), 0},
-		{"it has a little more, of another authority", TCP, has(served + aheadBy), 0},
+		{"up to date", TCP, has(served), 0},
+		{"slightly ahead, from another primary", TCP, has(served + aheadBy), 0},
 		{"it is ahead", TCP, has(served + 100_000), 1},
 		{"still", TCP, has(served + 100_000), 1},
 		{"still, over UDP", UDP, has(served + 100_000), 1},
-		{"it took the zone anew", TCP, new(mdns.Msg).SetAxfr(testZone + "."), 1},
+		{"zone transferred again", TCP, new(mdns.Msg).SetAxfr(testZone + "."), 1},
 		{"it is ahead again", UDP, has(served + 100), 2},
 		{"it is behind", UDP, has(served - 1), 2},
 		{"and ahead", UDP, has(served + 100), 3},
 	} {
 		if over(step.transport, step.query); said() != step.said {
-			t.Errorf("%s: said %d times, want %d", step.why, said(), step.said)
+			t.Errorf("%s: logged %d times, want %d", step.why, said(), step.said)
 		}
 	}
 	if !strings.Contains(log.String(), `passed="in 27h46m40s"`) || !strings.Contains(log.String(), "secondary=192.0.2.1") {
-		t.Errorf("it says %s", log)
+		t.Errorf("log: %s", log)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestSecondaryAheadThatStaysAway(t *testing.T) {
 				server: &Server{transfers: zones, log: a.log}, target: NotifyTarget{Address: conn.LocalAddr().String()}, log: a.log,
 			}
 			if n.compare(t.Context(), a.zone.current.Load()); said() != test.said {
-				t.Errorf("said %d times, want %d:\n%s", said(), test.said, log)
+				t.Errorf("logged %d times, want %d:\n%s", said(), test.said, log)
 			}
 		})
 	}

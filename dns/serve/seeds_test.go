@@ -32,7 +32,7 @@ func TestSeedsUnknown(t *testing.T) {
 		}
 	}
 	if strings.Contains(string(state.data), "seeds") {
-		t.Errorf("a guess is kept: %s", state.data)
+		t.Errorf("guessed seeds were saved: %s", state.data)
 	}
 	told := []regions.ReplicaID{guess[1], guess[0], guess[2], guess[3], guess[4]}
 	if err := server.SetSlots(told); err != nil {
@@ -66,7 +66,7 @@ func TestColdStartKnowsTheSeeds(t *testing.T) {
 		t.Errorf("while no record was read: %s, want %s", got, told[0])
 	}
 	if got := start(false); !strings.Contains(got, address[guess[0].Cluster]) {
-		t.Errorf("what is on record is not what was kept, and comes first: %s, want %s", got, guess[0])
+		t.Errorf("recorded seeds must override saved seeds: got %s, want %s", got, guess[0])
 	}
 }
 

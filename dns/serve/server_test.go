@@ -180,7 +180,7 @@ func TestListen(t *testing.T) {
 		t.Error("a server ran twice")
 	}
 	if _, err := server.Listen(t.Context(), "127.0.0.1:0"); err == nil {
-		t.Error("a running server listened anew")
+		t.Error("Listen succeeded on a running server")
 	}
 	end()
 	for _, network := range []string{"udp", "tcp"} {
@@ -245,10 +245,10 @@ func TestSetTopologyAndSlots(t *testing.T) {
 	nameless := bank()
 	nameless.Spec.DNS.Zone = ""
 	if err := server.SetTopology(nameless); err == nil {
-		t.Error("a topology without a zone was taken")
+		t.Error("a topology without a zone was accepted")
 	}
 	if err := server.SetSlots([]regions.ReplicaID{id(strings.Repeat("x", 64), 0)}); err != nil {
-		t.Errorf("a slot's name does not carry its replica: %v", err)
+		t.Errorf("a seed name does not resolve to its replica: %v", err)
 	}
 	expect("bank-2.use1.", "NOERROR; aa; authority")
 }

@@ -66,7 +66,7 @@ func TestSecondaryIsAhead(t *testing.T) {
 			p.start(t)
 			for deadline := time.Now().Add(time.Minute); !log.says(" passed="); time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(deadline) {
-					t.Fatalf("it is not said:\n%s", log)
+					t.Fatalf("missing from the log:\n%s", log)
 				}
 			}
 		})

@@ -107,7 +107,7 @@ func testDenial(t *testing.T, reply *mdns.Msg) {
 		return
 	}
 	if soa, ok := reply.Ns[0].(*mdns.SOA); !ok || soa.Hdr.Ttl > serve.NegativeTTL || soa.Minttl != serve.NegativeTTL {
-		t.Errorf("a denial may be kept too long: %s", reply.Ns[0])
+		t.Errorf("the negative TTL is too long: %s", reply.Ns[0])
 	}
 }
 

@@ -152,7 +152,7 @@ func testSecondary(t *testing.T, kind servers.Kind, key servers.TSIGKey) {
 	p.end() // as a crash: the secondary learns nothing of it
 	if reply, _, err := new(mdns.Client).Exchange(question("bank-0.use1."+origin, mdns.TypeA), secondary.Address); err != nil ||
 		len(reply.Answer) != 1 {
-		t.Errorf("while its primary is away the secondary answers %v, %v", reply, err)
+		t.Errorf("while the primary is down the secondary answers %v, %v", reply, err)
 	}
 	use1.set(t, newSlice("slice", "bank-headless", slicePod("bank-0", "e", "10.1.3.1")))
 	p.start(t)

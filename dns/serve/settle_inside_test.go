@@ -90,7 +90,7 @@ func TestHealthLeavesTheIdle(t *testing.T) {
 				}
 				_ = ours.SetReadDeadline(time.Now().Add(time.Hour))
 				if _, err := io.Copy(io.Discard, reader); err != nil || time.Since(began) > healthIdle+healthTimeout {
-					t.Errorf("it was left after %s: %v", time.Since(began), err)
+					t.Errorf("disconnected after %s: %v", time.Since(began), err)
 				}
 				cancel()
 				if err := <-done; err != nil {

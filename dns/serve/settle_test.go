@@ -35,7 +35,7 @@ func TestClustersAreAskedFirst(t *testing.T) {
 		t.Errorf("the first answer is %v, %v", answer, err)
 	}
 	if serial := told.next(t); serial != server.Zone().Serial() || !server.Settled() {
-		t.Errorf("the secondary was told of %d, %d is served; settled: %t", serial, server.Zone().Serial(), server.Settled())
+		t.Errorf("the secondary was notified of %d, %d is served; settled: %t", serial, server.Zone().Serial(), server.Settled())
 	}
 	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
 }

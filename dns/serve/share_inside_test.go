@@ -76,7 +76,7 @@ func TestShareTellsOnce(t *testing.T) {
 		defer cancel()
 		server.share(ctx)
 		if got := strings.Count(log.String(), "forbidden"); shared.updates != 5 || got != 2 {
-			t.Errorf("%d updates, a failure said %d times", shared.updates, got)
+			t.Errorf("%d updates, failure logged %d times", shared.updates, got)
 		}
 	})
 }

@@ -67,7 +67,7 @@ func sharedByTwo(t *testing.T) *shelf {
 	use1, euw1 := bothClusters(t)
 	runFor(t, beside(shared, use1, euw1), complete)
 	if shared.writes != 1 {
-		t.Fatalf("a server that ended wrote %d times", shared.writes)
+		t.Fatalf("a stopped server wrote %d times", shared.writes)
 	}
 	return shared
 }
@@ -88,7 +88,7 @@ func TestColdStartInANewPlace(t *testing.T) {
 		}
 	}
 	if shared.writes != 2 {
-		t.Errorf("%d writes, want one for each thing to tell", shared.writes)
+		t.Errorf("%d writes, want one per change", shared.writes)
 	}
 }
 
@@ -152,14 +152,14 @@ func TestSharedThatIsNotTaken(t *testing.T) {
 			config.Topology, config.Log, config.State = test.topology, log.logger(), &memory{}
 			runFor(t, config, reads(1))
 			if !log.says("level=WARN") || log.says("level=ERROR") {
-				t.Errorf("said %s", log)
+				t.Errorf("log: %s", log)
 			}
 			said.WriteString(test.name + ":\n" + log.lines("WARN"))
 			if (shared.writes == 0) != test.stays {
 				t.Errorf("%d writes", shared.writes)
 			}
 			if config.State.(*memory).data == nil {
-				t.Error("its own state is not kept")
+				t.Error("the local state was not saved")
 			}
 		})
 	}

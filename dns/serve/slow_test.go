@@ -42,7 +42,7 @@ func TestSlowReader(t *testing.T) {
 	runtime.GC()
 	runtime.ReadMemStats(&during)
 	if grown := int64(during.HeapAlloc) - int64(before.HeapAlloc); grown > 1<<20 { //nolint:gosec // sizes of memory
-		t.Errorf("it takes %d octets", grown)
+		t.Errorf("memory grew by %d bytes", grown)
 	}
 	select {
 	case err := <-done:
@@ -50,9 +50,9 @@ func TestSlowReader(t *testing.T) {
 			t.Errorf("it ended after %s: %v", time.Since(began), err)
 		}
 	case <-time.After(10 * time.Second):
-		t.Fatal("it is waited for for ever")
+		t.Fatal("the slow reader never times out")
 	}
 	if len(group.transfers.running) != 0 {
-		t.Error("its place is taken still")
+		t.Error("the transfer slot was not released")
 	}
 }

@@ -40,9 +40,9 @@ func TestWatchedOnceRead(t *testing.T) {
 	down = false
 	opens()
 	if w.status().Err == nil {
-		t.Error("it counts as watched before it was read anew")
+		t.Error("the cluster counts as watched before the re-read")
 	}
 	if err := w.Replace(nil, "2"); err != nil || w.status().Err != nil {
-		t.Errorf("it was read anew: %v, %v", err, w.status().Err)
+		t.Errorf("after the re-read: %v, %v", err, w.status().Err)
 	}
 }

@@ -76,7 +76,7 @@ func TestColdStart(t *testing.T) {
 		})
 		if got := answerTo(server, "bank-0.euw1."); !strings.Contains(got,
 			"NOERROR; aa; answer bank-0.euw1.bank.db.example.com. 10 IN A 10.2.0.4") {
-			t.Errorf("the cluster that is away: %s", got)
+			t.Errorf("unreachable cluster: %s", got)
 		}
 		view, _ := server.View()
 		if len(view.Unread) != 1 || view.Unread[0] != "euw1" || time.Since(view.Restored["euw1"]) > time.Minute ||
@@ -188,7 +188,7 @@ func TestStateThatIsNotTaken(t *testing.T) {
 				t.Errorf("got %s", got)
 			}
 			if got := log.count("level=ERROR"); got != test.errors {
-				t.Errorf("%d errors are said, want %d:\n%s", got, test.errors, log)
+				t.Errorf("%d errors logged, want %d:\n%s", got, test.errors, log)
 			}
 			said.WriteString(test.name + ":\n" + log.lines("ERROR"))
 		})

@@ -141,7 +141,7 @@ func TestTransferAccess(t *testing.T) {
 	nothing := ixfr(1)
 	nothing.Ns = nil
 	if _, _, rcode := transferOf(t, address, nothing, nil); rcode != mdns.RcodeFormatError {
-		t.Errorf("a question for what changed since nothing: %s", mdns.RcodeToString[rcode])
+		t.Errorf("IXFR without a serial: %s", mdns.RcodeToString[rcode])
 	}
 	other := axfr()
 	other.Question[0].Name = "use1." + origin
@@ -238,7 +238,7 @@ func TestIncrementalTransfers(t *testing.T) {
 	follow() // a set whose lifetime alone changes goes and comes whole
 	for _, ahead := range []uint32{0, 1, 1 << 20} {
 		if rrs, _, _ := transferOf(t, address, ixfr(server.Zone().Serial()+ahead), nil); len(rrs) != 1 {
-			t.Errorf("a secondary that has all, and is %d ahead, got %d records", ahead, len(rrs))
+			t.Errorf("an up-to-date secondary that is %d ahead got %d records", ahead, len(rrs))
 		}
 	}
 	rrs, _, _ := transferOf(t, address, ixfr(server.Zone().Serial()-1000), nil)
@@ -261,7 +261,7 @@ func apply(t *testing.T, held []string, rrs []mdns.RR) []string {
 		default:
 			i := slices.Index(held, line)
 			if i < 0 {
-				t.Fatalf("what goes was not there: %s", line)
+				t.Fatalf("the deleted record did not exist: %s", line)
 			}
 			held = slices.Delete(held, i, i+1)
 		}

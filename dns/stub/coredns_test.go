@@ -123,7 +123,7 @@ func TestLoopsAreBounded(t *testing.T) {
 		}
 	}
 	if !bounded() {
-		t.Error("nothing bounds the questions that go round")
+		t.Error("looping queries are not limited")
 	}
 }
 

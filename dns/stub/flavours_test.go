@@ -95,7 +95,7 @@ func TestEKS(t *testing.T) {
 		t.Errorf("an add-on that has the entry: %+v", edit)
 	}
 	if live.Remove = true; !planned(t, live).Changes() {
-		t.Error("it cannot be taken out of a live add-on")
+		t.Error("the entry cannot be removed from a live add-on")
 	}
 	var said strings.Builder
 	for _, text := range []string{"{", "corefile: 3\n", "[1]"} {

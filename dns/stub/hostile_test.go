@@ -48,11 +48,11 @@ func TestEntryThatNobodyReads(t *testing.T) {
 	}
 	in := Input{Flavour: AKS, Entry: delegation(t, "10.96.0.53"), Main: main, Custom: Config{Object: "ConfigMap coredns-custom"}}
 	if _, err := Plan(in); err == nil || !strings.Contains(err.Error(), "custom/*.server") {
-		t.Errorf("written where nobody reads it: %v", err)
+		t.Errorf("written to a file that is not imported: %v", err)
 	}
 	in.Remove = true
 	if _, err := Plan(in); err != nil {
-		t.Errorf("taken out: %v", err)
+		t.Errorf("removal: %v", err)
 	}
 }
 
@@ -154,14 +154,14 @@ func TestMarksLost(t *testing.T) {
 		gone := corefileInput(migrated, Entry{Deployment: e.Deployment, Zone: e.Zone})
 		gone.Remove = true
 		if edit := planned(t, gone); edit.State != Absent || edit.Changes() || len(edit.Notes) == 0 {
-			t.Errorf("%s, taken out: %+v", name, edit)
+			t.Errorf("%s, removed: %+v", name, edit)
 		}
 		for _, foreign := range []string{
 			strings.Replace(migrated, "cache 5\n", "cache 5 # ours\n", 1), strings.Replace(migrated, "cache 5\n", "cache 6\n", 1),
 			migrated + "\n}",
 		} {
 			if edit, err := Plan(corefileInput(foreign, e)); err == nil && (edit.State != Foreign || edit.Changes()) {
-				t.Errorf("%s, of another hand: %s\n%s", name, edit.State, edit.After)
+				t.Errorf("%s, edited externally: %s\n%s", name, edit.State, edit.After)
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func TestManifest(t *testing.T) {
 		"data first":       "data:\n    Corefile: |-\n" + indented("        ", kubeadm) + "    more: x\n\n# the rest\n" + head,
 		"Windows":          strings.ReplaceAll(block, "\n", "\r\n"),
 		"byte order mark":  byteOrderMark + block,
-		"no end of a line": strings.TrimSuffix(block, "\n"),
+		"no final newline": strings.TrimSuffix(block, "\n"),
 		"in quotes":        head + "data: {Corefile: " + string(encoded) + "} # ours\n",
 		"JSON": `{"kind":"ConfigMap","apiVersion":"v1","data":{"é":"x","Corefile":` + string(encoded) +
 			`},"metadata":{"name":"coredns"}}`,

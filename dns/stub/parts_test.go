@@ -20,7 +20,7 @@ func TestJudge(t *testing.T) {
 		want               Verdict
 		refused, unsettled string // clusters
 	}{
-		{"all stand", []Part{present, silent}, Settled, "", ""},
+		{"all present", []Part{present, silent}, Settled, "", ""},
 		{"one is to be written", []Part{present, absent}, Writable, "", "b"},
 		{"one is taken", []Part{absent, foreign}, Refused, "c", "b c"},
 		{"an add-on", []Part{addOn}, AddOnWrites, "", "d"},

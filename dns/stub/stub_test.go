@@ -136,7 +136,7 @@ func TestChainRefuses(t *testing.T) {
 		t.Errorf("no Service: %v", err)
 	}
 	if _, err := Delegation(bank(), nil); err == nil {
-		t.Error("a delegation to nobody")
+		t.Error("a delegation without servers was accepted")
 	}
 }
 
@@ -166,7 +166,7 @@ func TestStates(t *testing.T) {
 		edit, err := Plan(in)
 		if name == "beside another deployment" { // its end mark is still bank's: neither can be told
 			if err == nil {
-				t.Errorf("%s: a stray mark is no error", name)
+				t.Errorf("%s: a stray marker caused no error", name)
 			}
 			continue
 		}

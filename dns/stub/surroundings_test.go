@@ -36,7 +36,7 @@ func TestPlanCache(t *testing.T) {
 	}
 	in.Around.Cache = nodeCache("169.254.20.10", "__PILLAR__CLUSTER__DNS__")
 	if edit, needed, err := PlanCache(in); needed || err != nil || len(edit.Notes) != 1 {
-		t.Errorf("a cache that asks CoreDNS for everything: %t %v %+v", needed, err, edit)
+		t.Errorf("a cache that forwards everything to CoreDNS: %t %v %+v", needed, err, edit)
 	}
 }
 

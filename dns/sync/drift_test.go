@@ -40,7 +40,7 @@ func TestWriterDriftIsOfEdits(t *testing.T) {
 		r.clusters.alter(func() { r.clusters.unread = nil })
 		after(2 * sync.DefaultRecheck)
 		if got := s.a(t, name); got != was {
-			t.Errorf("the edit stays: %s", got)
+			t.Errorf("the edit was not reverted: %s", got)
 		}
 		edit()
 		after(2 * sync.DefaultRecheck)

@@ -51,7 +51,7 @@ func TestWithoutHome(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		lead := func(ctx context.Context) {
 			if !leads.CompareAndSwap(false, true) {
-				t.Error("two lead at once")
+				t.Error("two leaders at once")
 			}
 			<-ctx.Done()
 			leads.Store(false)

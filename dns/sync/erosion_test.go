@@ -33,7 +33,7 @@ func TestWriterDeleteCapOverPasses(t *testing.T) {
 			after(time.Minute)
 		}
 		if n := standing(); n != 20 || w.Status().Zones[0].Withheld != 0 {
-			t.Fatalf("%d names stand, %d are withheld, before any is gone for good", n, w.Status().Zones[0].Withheld)
+			t.Fatalf("%d names exist and %d are withheld before any permanent removal", n, w.Status().Zones[0].Withheld)
 		}
 		for i := 2; i < 20; i++ {
 			r.clusters.alter(func() { delete(r.clusters.pods, id("e1", i)) })
@@ -41,7 +41,7 @@ func TestWriterDeleteCapOverPasses(t *testing.T) {
 		}
 		after(2 * sync.DefaultRecheck)
 		if n := standing(); n != 14 {
-			t.Errorf("of twenty names %d stand, want 14", n)
+			t.Errorf("%d of twenty names remain, want 14", n)
 		}
 		if z := w.Status().Zones[0]; z.Withheld != 12 || z.Err != nil {
 			t.Errorf("status %+v", z)
@@ -56,7 +56,7 @@ func TestWriterDeleteCapOverPasses(t *testing.T) {
 		r.clusters.alter(func() { r.clusters.topology = topology(t, "bank: 20", "bank: 17") })
 		after(sync.DefaultRecheck)
 		if n := standing(); n != 11 {
-			t.Errorf("a day later %d of 14 names stand, want 11", n)
+			t.Errorf("a day later %d of 14 names remain, want 11", n)
 		}
 	})
 }

@@ -170,7 +170,7 @@ func TestApplyOrdersReverseNames(t *testing.T) {
 	c.pods[id("w1", 0)], ns.short = "10.0.0.3", true
 	for _, o := range change() {
 		if o.Err == nil || !strings.Contains(o.Err.Error(), o.Zone) {
-			t.Errorf("of a provider that tells too little: %v", o.Err)
+			t.Errorf("provider with incomplete results: %v", o.Err)
 		}
 	}
 }
@@ -187,7 +187,7 @@ func TestNoReverseNamesOfObstacles(t *testing.T) {
 			return out
 		}
 		if got := pointers(); !slices.Equal(got, []string{host, ""}) {
-			t.Fatalf("the pointers are %q", got)
+			t.Fatalf("the PTR records are %q", got)
 		}
 		p.set(func() { // an administrator makes the name his own
 			snapshot, err := p.of[forwardZone].Read(t.Context(), forwardZone, nil)
@@ -207,7 +207,7 @@ func TestNoReverseNamesOfObstacles(t *testing.T) {
 		r.clusters.alter(func() { r.clusters.pods[id("w1", 0)] = addresses[1] })
 		after(2 * sync.DefaultRecheck)
 		if got := pointers(); !slices.Equal(got, []string{"", ""}) || w.Status().Zones[0].Obstacles != 1 {
-			t.Errorf("the pointers are %q, status %+v", got, w.Status().Zones)
+			t.Errorf("the PTR records are %q, status %+v", got, w.Status().Zones)
 		}
 		if got := p.values(t, forwardZone, host); got != "192.0.2.7" {
 			t.Errorf("the name is %q", got)

@@ -103,7 +103,7 @@ func TestReadOfMuteServer(t *testing.T) {
 			}
 		}
 		if took := time.Since(began); took != 10*time.Second {
-			t.Errorf("it was waited for %v", took)
+			t.Errorf("the read took %v", took)
 		}
 	})
 }

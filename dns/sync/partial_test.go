@@ -145,7 +145,7 @@ func TestWriterUnreadableZone(t *testing.T) {
 		})
 		after(sync.DefaultBackoffCap)
 		if got := p.values(t, reverseZone, pointer); got != host {
-			t.Errorf("the pointer is %q", got)
+			t.Errorf("the PTR record is %q", got)
 		}
 		if z := w.Status().Zones; z[1].Err != nil {
 			t.Errorf("status: %+v", z)
@@ -184,7 +184,7 @@ func TestWriterRefusedName(t *testing.T) {
 				p.set(func() { p.refused = map[string]error{} })
 				after(sync.DefaultBackoffCap)
 				if z := w.Status().Zones; z[0].Err != nil || p.values(t, forwardZone, bad) == "" {
-					t.Errorf("the server takes it now: %+v", z)
+					t.Errorf("after the server accepts the name: %+v", z)
 				}
 			})
 		})
@@ -235,7 +235,7 @@ func TestWriterShutZone(t *testing.T) {
 		p.set(func() { p.shut = map[string]error{} })
 		after(sync.DefaultBackoffCap)
 		if got := p.values(t, reverseZone, pointer); got != host {
-			t.Errorf("the pointer is %q", got)
+			t.Errorf("the PTR record is %q", got)
 		}
 	})
 }
@@ -258,7 +258,7 @@ func TestWriterDeleteCapOverUnprovedPasses(t *testing.T) {
 			}
 		}
 		if standing != 14 {
-			t.Errorf("of twenty names %d stand, want 14", standing)
+			t.Errorf("%d of twenty names remain, want 14", standing)
 		}
 	})
 }

@@ -56,7 +56,7 @@ func TestWriterDrift(t *testing.T) {
 		after(sync.DefaultRecheck + time.Second)
 		after(sync.DefaultRecheck)
 		if got := s.a(t, name); got != was {
-			t.Errorf("the edit stays: %s", got)
+			t.Errorf("the edit was not reverted: %s", got)
 		}
 		golden.Assert(t, r.warnings(), "log-edit.golden")
 		if w.Status().Zones[0].Drift != 1 {
@@ -165,7 +165,7 @@ func TestWriterSilentCluster(t *testing.T) {
 			after(time.Second)
 		}
 		if got := s.a(t, name); got != "10.7.7.7" {
-			t.Errorf("what another writer knew of a silent cluster became %q", got)
+			t.Errorf("another writer's record for an unreachable cluster became %q", got)
 		}
 		r.clusters.mu.Lock()
 		r.clusters.silent = nil
@@ -206,7 +206,7 @@ func TestPlanBesideAWriter(t *testing.T) {
 		t.Errorf("planned: %+v", p)
 	}
 	if p := read.Plan(before, dns.Options{})[0]; len(p.Sets) == 0 {
-		t.Error("an older look calls for nothing else: this test shows nothing")
+		t.Error("the stale view needs no changes: the test is vacuous")
 	}
 }
 

@@ -37,11 +37,11 @@ func TestClassicLayouts(t *testing.T) {
 		want   Failure
 		slack  int
 	}{
-		{"ranges: the usual layout at rest", usual().layout(ModelRanges, 5, FailureRegion), 0, FailureRegion, 2},
+		{"ranges: the usual layout in steady state", usual().layout(ModelRanges, 5, FailureRegion), 0, FailureRegion, 2},
 		{"ranges: the usual layout, one down", usual().layout(ModelRanges, 5, FailureRegion), 1, FailureZone, 1},
 		{"ranges: the usual layout, two down", usual().layout(ModelRanges, 5, FailureRegion), 2, FailureNone, 0},
 		{"ranges: the usual layout, three down", usual().layout(ModelRanges, 5, FailureRegion), 3, FailureNone, -1},
-		{"ranges: zone survival keeps all voters at home", usual().layout(ModelRanges, 3, FailureZone), 0, FailureZone, 1},
+		{"ranges: zone survival keeps all voters in the home region", usual().layout(ModelRanges, 3, FailureZone), 0, FailureZone, 1},
 		{"ranges: zone survival, one down", usual().layout(ModelRanges, 3, FailureZone), 1, FailureNone, 0},
 		{"ranges: two regions never survive one", shape{{1, 1, 1}, {1, 1, 1}}.layout(ModelRanges, 5, FailureRegion), 0, FailureZone, 2},
 		{"ranges: a region of one zone", shape{{3}}.layout(ModelRanges, 3, FailureZone), 0, FailureNode, 1},
@@ -60,7 +60,7 @@ func TestClassicLayouts(t *testing.T) {
 		{"group: three in three regions", shape{{1}, {1}, {1}}.layout(ModelQuorumGroup, 0, FailureRegion), 0, FailureRegion, 1},
 		{"group: three in three regions, one down", shape{{1}, {1}, {1}}.layout(ModelQuorumGroup, 0, FailureRegion), 1, FailureNone, 0},
 		{
-			"group: five in three regions at rest", shape{{1, 1}, {1, 1}, {1}}.layout(ModelQuorumGroup, 5, FailureRegion), 0,
+			"group: five in three regions in steady state", shape{{1, 1}, {1, 1}, {1}}.layout(ModelQuorumGroup, 5, FailureRegion), 0,
 			FailureRegion, 2,
 		},
 		{
@@ -77,15 +77,15 @@ func TestClassicLayouts(t *testing.T) {
 		},
 		{"group: nine in three regions, one down", shape{{3}, {3}, {3}}.layout(ModelQuorumGroup, 9, FailureRegion), 1, FailureRegion, 3},
 		{"group: all in one zone", shape{{3}}.layout(ModelQuorumGroup, 3, FailureNode), 0, FailureNode, 1},
-		{"group: one alone", shape{{1}}.layout(ModelQuorumGroup, 1, FailureNone), 0, FailureNone, 0},
-		{"group: nobody", shape{}.layout(ModelQuorumGroup, 0, FailureNone), 0, FailureNone, -1},
+		{"group: one member", shape{{1}}.layout(ModelQuorumGroup, 1, FailureNone), 0, FailureNone, 0},
+		{"group: no members", shape{}.layout(ModelQuorumGroup, 0, FailureNone), 0, FailureNone, -1},
 		{"none", usual().layout(ModelNone, 0, FailureNone), 0, FailureNone, 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			e := tt.layout.WorstExposure(tt.down)
 			if e.Strongest() != tt.want || e.Slack != tt.slack {
-				t.Errorf("with any %d down: %s and slack %d, want %s and %d", tt.down, e.Strongest(), e.Slack, tt.want, tt.slack)
+				t.Errorf("with any %d down: %s and quorum margin %d, want %s and %d", tt.down, e.Strongest(), e.Slack, tt.want, tt.slack)
 			}
 			if got := tt.layout.Strongest(tt.down); got != tt.want {
 				t.Errorf("Strongest(%d) = %s, want %s", tt.down, got, tt.want)
@@ -133,7 +133,7 @@ func TestSharedNode(t *testing.T) {
 	}
 	l.Members[1].ID.Cluster = "another"
 	if !l.Exposure(nil).Survives[FailureNode] {
-		t.Error("equal node names in two clusters are taken for one node")
+		t.Error("equal node names in two clusters are treated as one node")
 	}
 }
 

@@ -27,10 +27,10 @@ func TestCountedByTheDatabasesRules(t *testing.T) {
 		oneDown Failure
 		weakest string
 	}{
-		"as declared":    {nil, FailureRegion, FailureZone, ""},
-		"a new database": {[]Replication{{Of: "RANGE default", Voters: 3}}, FailureRegion, FailureNone, "RANGE default"},
-		"as promised":    {[]Replication{{Of: "RANGE default", Voters: 5}}, FailureRegion, FailureZone, ""},
-		"one table has less": {
+		"as declared":               {nil, FailureRegion, FailureZone, ""},
+		"a new database":            {[]Replication{{Of: "RANGE default", Voters: 3}}, FailureRegion, FailureNone, "RANGE default"},
+		"matches the survival goal": {[]Replication{{Of: "RANGE default", Voters: 5}}, FailureRegion, FailureZone, ""},
+		"one table has fewer replicas": {
 			[]Replication{
 				{Of: "RANGE default", Voters: 5}, {Of: "TABLE bank.public.log", Voters: 1},
 			}, FailureNone, FailureNone, "TABLE bank.public.log",

@@ -232,7 +232,7 @@ func FuzzJudge(f *testing.F) {
 		}
 		got := Judge(*p.Hooks.Gate, p.SeedPort, []Answer{answer}, []string{stranger})
 		if !strings.Contains(output, stranger) && len(got) == 0 {
-			t.Errorf("the gate opens for %s on %q", stranger, output)
+			t.Errorf("the health check passes for %s on %q", stranger, output)
 		}
 		if again := Judge(*p.Hooks.Gate, p.SeedPort, []Answer{answer}, []string{stranger}); !slices.Equal(got, again) {
 			t.Errorf("judged twice: %q and %q", got, again)

@@ -79,7 +79,7 @@ func TestRefusalsOfARealEtcd(t *testing.T) {
 	} {
 		said := printedByEtcd(t, file)
 		if done, later := want.hook.Done(said), m.Later(said); done != want.done || later != want.later {
-			t.Errorf("%s counts as done: %t, as too early: %t", file, done, later)
+			t.Errorf("%s counts as done: %t, as retryable: %t", file, done, later)
 		}
 	}
 }

@@ -134,7 +134,7 @@ func TestAllBuildsWhatBuildBuildsOfAnyFleet(t *testing.T) {
 			continue
 		}
 		if _, right := build.FromTemplate(r.Files, dirsOf(r)); !right {
-			t.Errorf("a template by itself gives something else:\n%s", text)
+			t.Errorf("building the template alone gives different output:\n%s", text)
 		}
 	}
 }
@@ -177,7 +177,7 @@ func TestValuesThatMatter(t *testing.T) {
 		fromTemplate         int // how many are made from a template
 	}{
 		"plain":                      {base, overlay, args("--name=VALUE"), plain, 4},
-		"numbers, truth and nothing": {base, overlay, args(`"VALUE"`), [4]string{"1", "true", "null", "1e3"}, 4},
+		"numbers, booleans and null": {base, overlay, args(`"VALUE"`), [4]string{"1", "true", "null", "1e3"}, 4},
 		"unquoted":                   {base, overlay, args(`VALUE`), [4]string{"1", "true", "null", "~"}, 0},
 		"signs":                      {base, overlay, args(`'VALUE'`), [4]string{"#a", "a:", "{a}", "&a*|>%@`"}, 4},
 		"markup":                     {base, overlay, args(`'VALUE'`), [4]string{"<a>", "a&b", "-", `\n"`}, 4},
@@ -186,7 +186,7 @@ func TestValuesThatMatter(t *testing.T) {
 		"environment": {
 			base, overlay, strings.Replace(args("x"), "args: [x]", "env: [{name: B, value: VALUE}]", 1), plain, 4,
 		},
-		"names of the environment": {
+		"environment variable names": {
 			base, overlay, strings.Replace(args("x"), "args: [x]", "env: [{name: VALUE, value: v}]", 1), [4]string{"A", "B", "C", "D"}, 0,
 		},
 		"names of containers": {
@@ -239,7 +239,7 @@ func TestAllSharesNothing(t *testing.T) {
 	maps.Copy(all[0].Objects[0]["metadata"].(map[string]any), map[string]any{"name": "changed"})
 	copy(all[0].YAML, "changed")
 	if fmt.Sprint(all[1].Objects) != before || bytes.Contains(all[1].YAML, []byte("changed")) {
-		t.Error("a change of one is a change of another")
+		t.Error("results share mutable state")
 	}
 }
 

@@ -94,7 +94,7 @@ func TestABuildAsksNobody(t *testing.T) {
 				t.Errorf("the build succeeded:\n%s", out)
 			}
 			if reached := asked(); reached != nil {
-				t.Errorf("the build asked %v", reached)
+				t.Errorf("the build contacted %v", reached)
 			}
 		})
 	}

@@ -33,9 +33,9 @@ func TestErrorsHoldNoSecret(t *testing.T) {
 		"one with wrong indentation": {
 			inline(head + "stringData:\npassword: " + word + "\n  a: b"), secret, "", "k/kustomization.yaml:3",
 		},
-		"text where fields belong":    {inline(head + "stringData: " + word), secret, "", "expected MappingNode"},
+		"scalar instead of a mapping": {inline(head + "stringData: " + word), secret, "", "expected MappingNode"},
 		"a block where fields belong": {inline(head + "stringData: |\n  " + word + "\n  more"), secret, "", "expected MappingNode"},
-		"fields where text belongs":   {inline(head + "stringData: {password: {" + word + ": 1}}"), secret, "", "expected ScalarNode"},
+		"mapping instead of a scalar": {inline(head + "stringData: {password: {" + word + ": 1}}"), secret, "", "expected ScalarNode"},
 		"the old field of patches": {
 			k + "patchesStrategicMerge:\n- |\n  kind: Secret\n  stringData: {p: " + word + "}\n", secret, "",
 			"PatchStrategicMergeTransformer",
@@ -43,7 +43,7 @@ func TestErrorsHoldNoSecret(t *testing.T) {
 		"a patch in a file": {
 			k + "patches: [{path: p.yaml}]\n", secret, "kind: Secret\nstringData: {p: " + word + "}\n", "p.yaml",
 		},
-		"a patch of nothing": {
+		"a patch without a match": {
 			k + "patches: [{path: p.yaml}]\n", secret, strings.Replace(secret, "pass", "other", 1), "Secret.v1.[noGrp]/other.[noNs]",
 		},
 		"operations": {
@@ -64,7 +64,7 @@ func TestErrorsHoldNoSecret(t *testing.T) {
 		"a kind that is misspelt": {
 			k, "apiVersion: v1\nkind: Secert\nmetadata: {name: pass}\ndata: {a: \"\u0084\", b: " + word + "}\n", "", "s.yaml",
 		},
-		"an alias that nothing defines": {k, head + "stringData: {password: *" + word + "}\n", "", "s.yaml"},
+		"an undefined alias": {k, head + "stringData: {password: *" + word + "}\n", "", "s.yaml"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

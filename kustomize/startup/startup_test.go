@@ -43,13 +43,13 @@ func TestAdvertised(t *testing.T) {
 		"a shell's variables": {
 			script("exec cockroach start --join a --advertise-host ${POD}.${SERVICE}"), map[string]any{"SERVICE": "db"}, "{pod}.db",
 		},
-		"nothing said":                   {cockroach("--join=a", "--listen-addr=:26257"), nil, "{pod}"},
-		"nothing said, one address":      {cockroach("--listen-addr=localhost:26257"), nil, ""},
-		"an address":                     {cockroach("--advertise-host=$(IP)"), nil, ""},
-		"a written address":              {cockroach("--advertise-addr=10.0.0.7:26257"), nil, ""},
-		"a written address, IPv6":        {cockroach("--advertise-addr=[fd00::7]:26257"), nil, ""},
-		"a name that a script finds out": {script("exec cockroach start --advertise-host $(cat /etc/name)"), nil, ""},
-		"part of a variable":             {script("exec cockroach start --advertise-host db-${POD##*-}.db"), nil, ""},
+		"not set":                     {cockroach("--join=a", "--listen-addr=:26257"), nil, "{pod}"},
+		"not set, one address":        {cockroach("--listen-addr=localhost:26257"), nil, ""},
+		"an address":                  {cockroach("--advertise-host=$(IP)"), nil, ""},
+		"a literal address":           {cockroach("--advertise-addr=10.0.0.7:26257"), nil, ""},
+		"a literal address, IPv6":     {cockroach("--advertise-addr=[fd00::7]:26257"), nil, ""},
+		"a name computed by a script": {script("exec cockroach start --advertise-host $(cat /etc/name)"), nil, ""},
+		"part of a variable":          {script("exec cockroach start --advertise-host db-${POD##*-}.db"), nil, ""},
 		"URLs": {
 			command("etcd", "--initial-advertise-peer-urls=http://$(POD).db:2380/,http://$(IP):2380"), nil, "{pod}.db:2380",
 		},
@@ -62,7 +62,7 @@ func TestAdvertised(t *testing.T) {
 			map[string]any{"ETCD_INITIAL_ADVERTISE_PEER_URLS": "http://b:2380"},
 			"a:2380",
 		},
-		"a database that nobody knows": {command("db", "--advertise-host=$(POD).db"), nil, ""},
+		"an unknown database": {command("db", "--advertise-host=$(POD).db"), nil, ""},
 	}
 	for name, test := range tests {
 		template := map[string]any{"spec": map[string]any{"containers": []any{
@@ -84,6 +84,6 @@ func TestAdvertised(t *testing.T) {
 
 func TestTemplatesThatNobodyTakes(t *testing.T) {
 	if _, err := startup.Of(map[string]any{"spec": map[string]any{"containers": "db"}}, "db", "bank", "cluster.local"); err == nil {
-		t.Error("a template whose containers are text is read")
+		t.Error("a template whose containers field is a string was accepted")
 	}
 }

@@ -92,7 +92,7 @@ func TestWriteAgainChangesNothing(t *testing.T) {
 	write(t, dir, one)
 	after, err := os.Stat(filepath.Join(dir, "base/a.yaml"))
 	if err != nil || !os.SameFile(before, after) {
-		t.Errorf("the file was written anew: %v", err)
+		t.Errorf("the file was rewritten: %v", err)
 	}
 	if again, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); string(again) != string(note) {
 		t.Errorf("the manifest differs:\n%s\n%s", note, again)
@@ -164,7 +164,7 @@ func link(t *testing.T, dir, name string) {
 	}
 	t.Cleanup(func() {
 		if got := found(t, outside); !maps.Equal(got, map[string]string{"a.yaml": "outside"}) {
-			t.Errorf("the outside was changed to %v", got)
+			t.Errorf("a file outside the directory was changed to %v", got)
 		}
 	})
 }
@@ -241,7 +241,7 @@ func TestWriteAfterAKill(t *testing.T) {
 			rt.Fatalf("got %v, want %v", got, after)
 		}
 		if notes, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); strings.Count(string(notes), "  ") != len(after) {
-			rt.Fatalf("the manifest is not at rest:\n%s", notes)
+			rt.Fatalf("the manifest is not in its final state:\n%s", notes)
 		}
 	})
 }

@@ -50,7 +50,7 @@ func TestRangesOfPods(t *testing.T) {
 			ranges("10.4.3.0/24"),
 			ranges("10.4.0.0/23", "10.4.4.0/24"), PerNode,
 		},
-		"neighbours become one": {Pods{Nodes: ranges("10.4.0.0/24", "10.5.0.0/24")}, nil, ranges("10.4.0.0/15"), PerNode},
+		"adjacent ranges are merged": {Pods{Nodes: ranges("10.4.0.0/24", "10.5.0.0/24")}, nil, ranges("10.4.0.0/15"), PerNode},
 		"both families": {
 			Pods{Nodes: ranges("fd00:1::/64", "10.42.0.0/24")}, nil, ranges("10.42.0.0/16", "fd00:1::/56"), PerNode,
 		},

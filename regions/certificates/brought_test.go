@@ -122,7 +122,7 @@ func TestOneIssuerInEachCluster(t *testing.T) {
 		}
 		trusted = got.Trusted
 		if !certificates.Changed(d, s.Cluster, states) {
-			t.Errorf("%s has them already", s.Cluster)
+			t.Errorf("%s already has the CAs", s.Cluster)
 		}
 		states[i].Certificates.Trusted, states[i].Certificates.Chains = got.Trusted, got.Chains
 		if certificates.Changed(d, s.Cluster, states) || certificates.GenerationOffered(d, s.Cluster, states) != 0 {
@@ -131,6 +131,6 @@ func TestOneIssuerInEachCluster(t *testing.T) {
 	}
 	d.Spec.TLS.AlsoTrust = ""
 	if got := certificates.GenerationOffered(d, "use1", states); got != 3 {
-		t.Errorf("whom to trust changed, and that is change %d", got)
+		t.Errorf("the trust bundle changed, but the change number is %d", got)
 	}
 }

@@ -95,7 +95,7 @@ func TestEveryPlannedNameIsProven(t *testing.T) {
 			}
 			if why := certificates.DueIn(d, c.Name, &regions.CertificatesState{Trusted: files.Trusted, Chains: files.Chains},
 				now()); why != "" {
-				t.Errorf("%s: what was just issued is due in %s: %s", profile, c.Name, why)
+				t.Errorf("%s: a new certificate is due for renewal in %s: %s", profile, c.Name, why)
 			}
 		}
 	}
@@ -184,7 +184,7 @@ func TestKeepingTheCA(t *testing.T) {
 		"a leaf": {[]byte(issue(t, ca, want, now())), pair.Key()},
 	} {
 		if _, err := certificates.ReadCA(bad[0], bad[1]); err == nil {
-			t.Errorf("%s is taken for a CA", name)
+			t.Errorf("%s was accepted as a CA", name)
 		}
 	}
 	if chain, err := certificates.Parse(pair.Certificate); err != nil || !chain[0].IsCA || chain[0].KeyUsage&x509.KeyUsageCertSign == 0 {

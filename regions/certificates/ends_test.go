@@ -63,12 +63,12 @@ func TestEndOfAChain(t *testing.T) {
 		days           int
 		authority      bool
 	}{
-		"its authority ends first":              {encoded(short), encoded(of(short)), 90, true},
-		"it ends first":                         {encoded(long), encoded(of(long)), 730, false},
-		"one between ends first":                {encoded(long), encoded(of(between), between), 400, true},
-		"the one between is trusted itself":     {encoded(weak), encoded(of(weak)), 30, true},
-		"nobody knows who is trusted":           {"", encoded(of(short)), 730, false},
-		"one of those trusted did not issue it": {encoded(short, long), encoded(of(long)), 730, false},
+		"CA expires first":                 {encoded(short), encoded(of(short)), 90, true},
+		"leaf expires first":               {encoded(long), encoded(of(long)), 730, false},
+		"intermediate expires first":       {encoded(long), encoded(of(between), between), 400, true},
+		"intermediate is trusted directly": {encoded(weak), encoded(of(weak)), 30, true},
+		"trusted CAs are unknown":          {"", encoded(of(short)), 730, false},
+		"a trusted CA is not the issuer":   {encoded(short, long), encoded(of(long)), 730, false},
 	} {
 		state := regions.ClusterState{
 			Cluster: "use1", Certificates: &regions.CertificatesState{Trusted: test.trusted, Chains: map[string]string{"node": test.chain}},

@@ -37,11 +37,11 @@ func TestWitnesses(t *testing.T) {
 		"nobody":                         {},
 		"all replicas agree":             {[]Witness{replica("a", a, ""), replica("b", a, ""), replica("c", a, "")}, []string{a}},
 		"in the middle of a replacement": {[]Witness{replica("a", n+a, ""), replica("b", a, ""), replica("c", a, "")}, []string{a}},
-		"most have made the move":        {[]Witness{replica("a", n+a, ""), replica("b", n+a, ""), replica("c", a, "")}, []string{a, n}},
+		"a majority has switched":        {[]Witness{replica("a", n+a, ""), replica("b", n+a, ""), replica("c", a, "")}, []string{a, n}},
 		"replicas count before records": {
 			[]Witness{replica("a", a, ""), record("a", o), replica("b", a, ""), record("b", o)}, []string{a},
 		},
-		"records, where no replica says": {
+		"records, if no replica reports": {
 			[]Witness{replica("a", "", ""), record("a", a), replica("b", "", ""), record("b", a)}, []string{a},
 		},
 		"one cluster alone": {[]Witness{replica("a", a, ""), replica("b", "", ""), replica("c", "", "")}, nil},
@@ -103,11 +103,11 @@ func TestLostKey(t *testing.T) {
 		}
 		for _, asked := range []int{0, generation, generation + 1} {
 			if again.Issuer(again.From(asked), now).Lost() {
-				t.Errorf("generation %d is signed by an authority without a key", asked)
+				t.Errorf("generation %d is signed by a CA without a key", asked)
 			}
 		}
 	}
 	if _, err := Former(""); err == nil {
-		t.Error("an authority that nobody names is trusted")
+		t.Error("an unreferenced CA is trusted")
 	}
 }

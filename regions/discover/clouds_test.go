@@ -134,7 +134,7 @@ func TestClouds(t *testing.T) {
 				wrong = append(wrong, problem.Code)
 			}
 			if strings.Join(wrong, " ") != strings.Join(test.wrong, " ") {
-				t.Errorf("wrong are %q, want %q", wrong, test.wrong)
+				t.Errorf("problems are %q, want %q", wrong, test.wrong)
 			}
 			got := string(p.Text) + "=====\n"
 			for _, text := range p.Ahead {

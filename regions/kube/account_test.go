@@ -51,7 +51,7 @@ func TestAccountOfItsOwn(t *testing.T) {
 	told := *scope.Authority
 	told.Published, published.Authority = true, &told
 	if state := mustObserve(t, c, published); len(state.Authority.Credentials) > 0 || len(state.NotLooked) == 0 {
-		t.Errorf("before anything was told: %+v, not looked at: %q", state.Authority, state.NotLooked)
+		t.Errorf("before any report: %+v, not checked: %q", state.Authority, state.NotLooked)
 	}
 	scope.Holder = "c1"
 	g, err := c.Grant(t.Context(), scope, scope.Authority.Watches["c1"])
@@ -69,11 +69,11 @@ func TestAccountOfItsOwn(t *testing.T) {
 	}
 	state := mustObserve(t, c, published)
 	if got := state.Authority.CredentialFor("c1"); got != credential || len(state.NotLooked) > 0 {
-		t.Errorf("told: %+v, want %+v; not looked at: %q", got, credential, state.NotLooked)
+		t.Errorf("reported: %+v, want %+v; not checked: %q", got, credential, state.NotLooked)
 	}
 	now = now.Add(publishedFor + time.Minute)
 	if state := mustObserve(t, c, published); len(state.NotLooked) == 0 {
-		t.Errorf("what was told long ago still counts: %+v", state.Authority)
+		t.Errorf("a stale report still counts: %+v", state.Authority)
 	}
 	as := rest.AnonymousClientConfig(c.config)
 	as.BearerToken = string(g.token.value)
@@ -86,7 +86,7 @@ func TestAccountOfItsOwn(t *testing.T) {
 			metav1.CreateOptions{})
 		return err
 	}
-	eventually(t, "it gets the next token of itself", func() bool { return ask(regions.NameServerAccount("bank", "c1")) == nil })
+	eventually(t, "the ServiceAccount renews its own token", func() bool { return ask(regions.NameServerAccount("bank", "c1")) == nil })
 	if err := ask(regions.NameServerName("bank")); !apierrors.IsForbidden(err) {
 		t.Errorf("a token that others share: %v", err)
 	}

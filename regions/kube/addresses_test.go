@@ -120,7 +120,7 @@ func TestServiceAddresses(t *testing.T) {
 			},
 		}, nil, "[fd00:96::/112 10.96.0.0/16 10.9.0.0/24] false 2 false"},
 		"older, by a dry run": {map[string]any{services: serviceList(own, dns)}, older, "[10.96.0.0/12] false 2 false"},
-		"older, without the right to try": {
+		"older, without dry-run permission": {
 			map[string]any{
 				services: serviceList(own, dns, service("a", "b", "10.100.3.4")), "/api/v1/namespaces/default/services/kubernetes": own,
 			}, forbidden, "[10.96.0.0/13] true 3 false",

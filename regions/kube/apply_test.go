@@ -42,7 +42,7 @@ func TestApplyAndDelete(t *testing.T) {
 		t.Errorf("%v, want Kept", err)
 	}
 	if _, err := c.Apply(t.Context(), database(namespace, 1), ours); err == nil {
-		t.Error("a StatefulSet was applied past the split of its managers")
+		t.Error("a StatefulSet was applied without splitting its field managers")
 	}
 }
 
@@ -108,7 +108,7 @@ func TestLeaseTakeover(t *testing.T) {
 			t.Fatalf("%v, want Held", err)
 		}
 		if left := taken.Expires.Sub(clock); left <= 0 || left > 30*time.Second {
-			t.Errorf("it runs out in %s", left)
+			t.Errorf("the Lease expires in %s", left)
 		}
 	}
 	wantHeld()

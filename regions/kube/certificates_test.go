@@ -22,7 +22,7 @@ func TestMountedCertificates(t *testing.T) {
 			t.Errorf("%s: %v, unmounted %q, of others %v", when, err, state.Unmounted, state.OfOthers)
 		}
 	}
-	expect("before the first ones", false, false)
+	expect("before the first certificates", false, false)
 	if err := cluster.StoreCertificates(t.Context(), scope, 0, []byte("ca"),
 		[]Certificate{{File: "node", Chain: []byte("chain"), Key: []byte("key")}}); err != nil {
 		t.Fatal(err)
@@ -36,5 +36,5 @@ func TestMountedCertificates(t *testing.T) {
 	if _, err := secrets.Create(t.Context(), others, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	expect("with a Secret that somebody else made", false, true)
+	expect("with an externally created Secret", false, true)
 }

@@ -22,10 +22,10 @@ func TestAssembleTellsWhatGoes(t *testing.T) {
 			{ObjectMeta: object("data-bank-0", nil), Spec: volume}, {ObjectMeta: object("data-bank-1", &now), Spec: volume},
 		}})
 	if !state.NamespaceExists || !state.NamespaceTerminating {
-		t.Errorf("the namespace is not told to go: %+v", state)
+		t.Errorf("the namespace is not reported as terminating: %+v", state)
 	}
 	if len(state.Claims) != 2 || state.Claims[0].Terminating || !state.Claims[1].Terminating || state.Claims[1].Volume != "pv" {
-		t.Errorf("claims are %+v", state.Claims)
+		t.Errorf("PVCs are %+v", state.Claims)
 	}
 	if len(state.Nodes) != 2 || state.Nodes[0].Leaving || !state.Nodes[1].Leaving || state.Nodes[1].TakesPods() {
 		t.Errorf("nodes are %+v", state.Nodes)

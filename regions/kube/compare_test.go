@@ -59,7 +59,7 @@ func TestCompareNewAndMissingNamespace(t *testing.T) {
 	}
 	spec := states[0].After["spec"].(map[string]any)
 	if spec["replicas"] != int64(3) || spec["revisionHistoryLimit"] == nil {
-		t.Errorf("a new set is shown as the API server would have it, not as %v", spec)
+		t.Errorf("a new StatefulSet must include API server defaults, got %v", spec)
 	}
 	gone := randomName()
 	s := compareOne(t, c, gone, configMap(gone, "cm", map[string]any{"a": "b"}))
@@ -214,7 +214,7 @@ func TestCompareWithoutRights(t *testing.T) {
 	r.user().Impersonate = reader
 	weak := r.open(t, Options{})
 	var s regions.ObjectState
-	eventually(t, "the role is in force", func() bool {
+	eventually(t, "the role takes effect", func() bool {
 		states, err := weak.Compare(t.Context(), dbScope(namespace), []map[string]any{configMap(namespace, "cm", nil)})
 		if err != nil {
 			return false

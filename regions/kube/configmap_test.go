@@ -67,7 +67,7 @@ func TestWriteConfigMap(t *testing.T) {
 		t.Error(err)
 	}
 	if err := c.WriteConfigMap(t.Context(), none, map[string]string{"a": "b"}, nil); !errors.Is(err, ErrChanged) {
-		t.Errorf("made by somebody else meanwhile: %v", err)
+		t.Errorf("created concurrently: %v", err)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestASilentRegionIsGivenUp(t *testing.T) {
 	}
 	var lost *Unreachable
 	if _, err := c.ReadSystemConfigMap(t.Context(), "coredns"); !errors.As(err, &lost) {
-		t.Errorf("%v, want that the cluster cannot be reached", err)
+		t.Errorf("%v, want an unreachable error", err)
 	}
 }
 

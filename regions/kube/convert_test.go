@@ -192,7 +192,7 @@ func TestPodState(t *testing.T) {
 		t.Errorf("%+v", other)
 	}
 	if _, ok := replicaOf(pod, []string{"other"}); ok {
-		t.Error("a pod of another set was taken")
+		t.Error("a pod of another StatefulSet was included")
 	}
 }
 
@@ -220,7 +220,7 @@ func TestRevisionTemplate(t *testing.T) {
 		t.Errorf("%#v", got)
 	}
 	if revisionTemplate([]byte(`torn`)) != nil {
-		t.Error("a torn revision has a template")
+		t.Error("a corrupt revision has a template")
 	}
 }
 

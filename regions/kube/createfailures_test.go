@@ -28,7 +28,7 @@ func TestPodsThatMayNotBeMade(t *testing.T) {
 	explained := func(state regions.ClusterState) bool {
 		return len(state.StatefulSets) == 1 && strings.Contains(state.StatefulSets[0].CreateFailure, "violates PodSecurity")
 	}
-	eventually(t, "a fresh look says why there is no pod", func() bool {
+	eventually(t, "a new observation reports why there is no pod", func() bool {
 		state, err := c.Observe(t.Context(), dbScope(namespace))
 		return err == nil && explained(state)
 	})

@@ -94,7 +94,7 @@ func TestCredentialsDue(t *testing.T) {
 		again := kept(c.edit)
 		again.take(nameServerScope(c.now, "eu1"), []Grant{grant("eu1", 90*day)})
 		if states := again.states(nameServerScope(epoch, "eu1")); len(states) != 1 || states[0].Due != "" {
-			t.Errorf("%s: issued anew: %+v", c.name, states)
+			t.Errorf("%s: reissued: %+v", c.name, states)
 		}
 	}
 	moved := nameServerScope(epoch, "eu1")
@@ -185,7 +185,7 @@ func TestGrantShowsNoToken(t *testing.T) {
 		string(encoded), fmt.Sprint(g), fmt.Sprintf("%v %+v %#v", g, &g, g), fmt.Sprintf("%+v", []Grant{g}),
 	} {
 		if strings.Contains(text, "secret-of") || strings.Contains(text, decimal) {
-			t.Errorf("a token shows: %s", text)
+			t.Errorf("a token leaks: %s", text)
 		}
 	}
 }

@@ -42,6 +42,6 @@ func TestDNSPlatform(t *testing.T) {
 		return true, nil, apierrors.NewForbidden(schema.GroupResource{Resource: "nodes"}, "", nil)
 	})
 	if got, err := c.DNSPlatform(t.Context()); err != nil || got != (DNSPlatform{}) {
-		t.Errorf("without the right: %+v %v", got, err)
+		t.Errorf("without permission: %+v %v", got, err)
 	}
 }

@@ -96,15 +96,15 @@ func TestElectCountsChangesAndNotTheHoldersClock(t *testing.T) {
 					theirs(t, client, "x", 15, time.Now().Add(off))
 				}
 				if us.leads.Load() {
-					t.Error("it leads although the other one renews its Lease")
+					t.Error("became leader although the holder renews its Lease")
 				}
 				passed(14 * time.Second)
 				if us.leads.Load() {
-					t.Error("it leads before the Lease has run out")
+					t.Error("became leader before the Lease expired")
 				}
 				passed(10 * time.Second)
 				if !us.leads.Load() {
-					t.Error("it does not lead although the Lease has not changed for longer than it lasts")
+					t.Error("not leader although the Lease expired")
 				}
 				if lease := spec(t, client); *lease.HolderIdentity != "us" || *lease.LeaseTransitions != 4 ||
 					*lease.LeaseDurationSeconds != 15 {
@@ -125,7 +125,7 @@ func TestElectGivesUpAndTakesOverAsClientGoDoes(t *testing.T) {
 		us := stand(t, cluster, "us")
 		passed(time.Millisecond)
 		if !us.leads.Load() {
-			t.Error("it does not lead although the other one gave up")
+			t.Error("not leader although the holder released the Lease")
 		}
 		us.end()
 		if lease := spec(t, client); lease.HolderIdentity != nil && *lease.HolderIdentity != "" || *lease.LeaseTransitions != 4 {
@@ -183,18 +183,18 @@ func TestElectEndsBeforeTheLeaseRunsOut(t *testing.T) {
 		lost.Store(true)
 		passed(8 * time.Second)
 		if !us.leads.Load() {
-			t.Error("it does not lead any more after 8 s")
+			t.Error("no longer leader after 8 s")
 		}
 		lost.Store(false)
 		passed(3 * time.Second)
 		lost.Store(true)
 		passed(9 * time.Second)
 		if !us.leads.Load() {
-			t.Error("the time is not counted anew after a renewal")
+			t.Error("a renewal did not reset the deadline")
 		}
 		passed(5 * time.Second)
 		if us.leads.Load() {
-			t.Error("it leads after 14 s without a renewal")
+			t.Error("still leader after 14 s without a renewal")
 		}
 		us.end()
 	})

@@ -54,13 +54,13 @@ func TestElect(t *testing.T) {
 			t.Fatalf("a leads: %t, b leads: %t; want a alone", a.Load(), b.Load())
 		}
 		if _, ok := heard.Load("b hears of a"); !ok {
-			t.Error("b is not told that a leads")
+			t.Error("b is not notified that a leads")
 		}
 		endA()
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if !b.Load() {
-			t.Error("b does not lead although a gave up")
+			t.Error("b does not lead although a released the Lease")
 		}
 		lease, err := cluster.clientset.CoordinationV1().Leases("bank").Get(t.Context(), "writer", metav1.GetOptions{})
 		if err != nil || *lease.Spec.HolderIdentity != "b" {
@@ -104,7 +104,7 @@ func TestElectSaysWhatIsInTheWay(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if !leads.Load() {
-			t.Error("it does not lead although it may")
+			t.Error("not leader although the Lease is available")
 		}
 		cancel()
 		if err := <-done; err != nil {
@@ -133,7 +133,7 @@ func TestElectLosesItsCluster(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if said := text.String(); strings.Count(said, "level=WARN") != 1 {
-			t.Errorf("of a cluster that is lost it says\n%s", said)
+			t.Errorf("log for an unreachable cluster:\n%s", said)
 		}
 		cancel()
 		if err := <-done; err != nil {

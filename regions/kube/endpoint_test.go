@@ -38,7 +38,7 @@ func TestEndpoint(t *testing.T) {
 			c.TLSServerName = "kubernetes"
 		}), want: Endpoint{Server: "https://10.0.0.1:6443", TLSServerName: "kubernetes", CA: []byte("inline")}},
 		{
-			name:  "an authority in a file",
+			name:  "a CA file",
 			entry: with(func(c *clientcmdapi.Cluster) { c.CertificateAuthorityData, c.CertificateAuthority = nil, file }),
 			want:  Endpoint{Server: "https://10.0.0.1:6443", CA: []byte("from a file")},
 		},

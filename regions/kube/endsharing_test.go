@@ -99,7 +99,7 @@ func TestTakeOverOfEveryKind(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s := compareOne(t, c, namespace, object); !slices.Equal(s.Shared, []string{"kubectl-client-side-apply"}) {
-			t.Errorf("%s: cut off, it is shared with %v", at.ref, s.Shared)
+			t.Errorf("%s: after the interruption, shared with %v", at.ref, s.Shared)
 		}
 		for i, want := range []bool{true, false} {
 			applied, err := c.Apply(t.Context(), object, ApplyOptions{Manager: ManagerQuorate, TakeOver: true})
@@ -112,7 +112,7 @@ func TestTakeOverOfEveryKind(t *testing.T) {
 			t.Fatal(err)
 		}
 		if slices.Contains(managersOf(live), "kubectl-client-side-apply") {
-			t.Errorf("%s is kubectl's as well: %v", at.ref, ownership(live))
+			t.Errorf("%s is also managed by kubectl: %v", at.ref, ownership(live))
 		}
 	}
 }

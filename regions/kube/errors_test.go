@@ -233,7 +233,7 @@ func TestOneRefusalStandsForAll(t *testing.T) {
 	a := &Forbidden{Cluster: "use1", Attempt: "list pods", Err: errors.New("no right to pods")}
 	b := &Forbidden{Cluster: "use1", Attempt: "list nodes", Err: errors.New("no right to nodes")}
 	if err := gather([]error{a, nil, b, gather([]error{a, b})}); strings.Count(err.Error(), "no right") != 2 {
-		t.Errorf("different refusals are told each, once: %v", err)
+		t.Errorf("want each distinct error reported once: %v", err)
 	}
 	if err := gather([]error{nil, nil}); err != nil {
 		t.Error(err)
@@ -267,7 +267,8 @@ func servingConfigMaps() *http.ServeMux {
 	}
 	answer("/api", `{"kind":"APIVersions","versions":["v1"]}`)
 	answer("/apis", `{"kind":"APIGroupList","apiVersion":"v1","groups":[]}`)
-	answer("/api/v1", `{"kind":"APIResourceList","groupVersion":"v1","resources":[{"name":"configmaps","namespaced":true,"kind":"ConfigMap","verbs":["get","patch"]}]}`)
+	answer("/api/v1",
+		`{"kind":"APIResourceList","groupVersion":"v1","resources":[{"name":"configmaps","namespaced":true,"kind":"ConfigMap","verbs":["get","patch"]}]}`)
 	return mux
 }
 

@@ -75,16 +75,16 @@ func TestBudgetHoldsEvictionsOff(t *testing.T) {
 		left    []string // after a release
 		leaving int
 	}{
-		"one may go":             {budgetOf(2), []string{"db-0"}, []string{"db-0"}, nil, 0},
-		"two may go":             {budgetOf(1), []string{"db-0", "db-1"}, []string{"db-0", "db-1"}, nil, 0},
-		"none may go":            {budgetOf(3), nil, nil, nil, 0},
-		"another one is missing": {shrunk, []string{"db-1"}, []string{"db-1"}, nil, 0},
-		"its spec is new":        {unseen, []string{"db-0", "db-1", "db-2"}, []string{"db-0", "db-1", "db-2"}, nil, 0},
-		"refused before":         {budgetOf(2).names(t, ManagerRollout, before, "db-0"), []string{"db-0"}, []string{"db-0"}, nil, 0},
-		"one goes": {
+		"one disruption allowed":  {budgetOf(2), []string{"db-0"}, []string{"db-0"}, nil, 0},
+		"two disruptions allowed": {budgetOf(1), []string{"db-0", "db-1"}, []string{"db-0", "db-1"}, nil, 0},
+		"no disruption allowed":   {budgetOf(3), nil, nil, nil, 0},
+		"another one is missing":  {shrunk, []string{"db-1"}, []string{"db-1"}, nil, 0},
+		"its spec is new":         {unseen, []string{"db-0", "db-1", "db-2"}, []string{"db-0", "db-1", "db-2"}, nil, 0},
+		"refused before":          {budgetOf(2).names(t, ManagerRollout, before, "db-0"), []string{"db-0"}, []string{"db-0"}, nil, 0},
+		"one eviction in progress": {
 			budgetOf(2).names(t, "kube-apiserver", before, "db-0"), []string{"db-0", "db-1"}, []string{"db-1"}, []string{"db-0"}, 1,
 		},
-		"one goes, and refused before": {
+		"one eviction in progress, refused before": {
 			budgetOf(2).names(t, "kube-apiserver", before, "db-1").names(t, ManagerRollout, before, "db-2"),
 			[]string{"db-0", "db-1"},
 			[]string{"db-0"},
@@ -96,11 +96,11 @@ func TestBudgetHoldsEvictionsOff(t *testing.T) {
 			t.Parallel()
 			b := test.budget.copied()
 			if leaving := b.leaving(); len(leaving) != test.leaving {
-				t.Errorf("leaving are %v", leaving)
+				t.Errorf("pods being evicted: %v", leaving)
 			}
 			written := b.refuse(now)
 			if !slices.Equal(b.named(), test.want) || !slices.Equal(written, test.renewed) || b.Status.DisruptionsAllowed != 0 {
-				t.Errorf("named are %v, of them now %v; %d may go", b.named(), written, b.Status.DisruptionsAllowed)
+				t.Errorf("disrupted pods %v, newly added %v; %d disruptions allowed", b.named(), written, b.Status.DisruptionsAllowed)
 			}
 			for pod, at := range b.Status.DisruptedPods {
 				if at.Time.Equal(now) != slices.Contains(test.renewed, pod) {
@@ -109,7 +109,7 @@ func TestBudgetHoldsEvictionsOff(t *testing.T) {
 			}
 			b = test.budget.written(t, ManagerRollout, b).names(t, "kube-controller-manager", now) // which changes no name
 			if released := b.release(); released != (len(written) > 0) || !slices.Equal(b.named(), test.left) {
-				t.Errorf("released: %t; left are %v", released, b.named())
+				t.Errorf("released: %t; remaining: %v", released, b.named())
 			}
 		})
 	}
@@ -138,6 +138,6 @@ func TestBudgetCovers(t *testing.T) {
 	b.cover(pods, []string{"db"}, "c1")
 	want := []regions.ReplicaID{{Cluster: "c1", Pool: "db", Ordinal: 0}, {Cluster: "c1", Pool: "db", Ordinal: 2}}
 	if !slices.Equal(b.pods, want) {
-		t.Errorf("covered are %v", b.pods)
+		t.Errorf("covered pods: %v", b.pods)
 	}
 }

@@ -68,18 +68,21 @@ func TestHoldEvictions(t *testing.T) {
 			now := func() time.Time { return time.Now().Add(off) }
 			for range 2 { // renewing it takes up no second disruption
 				if leaving, err := c.HoldEvictions(t.Context(), scope, now); err != nil || len(leaving) > 0 {
-					t.Fatalf("leaving are %v: %v", leaving, err)
+					t.Fatalf("pods being evicted: %v: %v", leaving, err)
 				}
 				if err := c.evict(t, scope.Namespace, "db-1", false); !apierrors.IsTooManyRequests(err) {
 					t.Fatalf("an eviction ends with %v", err)
 				}
-				eventually(t, "the controller counts anew", func() bool { return c.budget(t, scope.Namespace).Status.CurrentHealthy == 2 })
+				eventually(t, "the controller recomputes the budget", func() bool {
+					return c.budget(t,
+						scope.Namespace).Status.CurrentHealthy == 2
+				})
 				if err := c.evict(t, scope.Namespace, "db-1", false); !apierrors.IsTooManyRequests(err) {
-					t.Fatalf("after the controller's look an eviction ends with %v", err)
+					t.Fatalf("after the controller's sync an eviction returns %v", err)
 				}
 				status := c.budget(t, scope.Namespace).Status
 				if at := status.DisruptedPods["db-0"]; len(status.DisruptedPods) != 1 || time.Since(at.Time).Abs() > 2*clockSlack {
-					t.Errorf("named are %v", status.DisruptedPods)
+					t.Errorf("disrupted pods: %v", status.DisruptedPods)
 				}
 			}
 			if err := c.ReleaseEvictions(t.Context(), scope); err != nil {
@@ -104,13 +107,13 @@ func TestHoldKeepsRealEvictions(t *testing.T) {
 	})
 	leaving, err := c.HoldEvictions(t.Context(), scope, time.Now)
 	if err != nil || len(leaving) != 1 || leaving[0].Ordinal != 0 {
-		t.Errorf("leaving are %v: %v", leaving, err)
+		t.Errorf("pods being evicted: %v: %v", leaving, err)
 	}
 	if err := c.ReleaseEvictions(t.Context(), scope); err != nil {
 		t.Fatal(err)
 	}
 	if named := slices.Collect(maps.Keys(c.budget(t, scope.Namespace).Status.DisruptedPods)); !slices.Equal(named, []string{"db-0"}) {
-		t.Errorf("after the release named are %v", named)
+		t.Errorf("disrupted pods after the release: %v", named)
 	}
 }
 

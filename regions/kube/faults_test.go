@@ -32,7 +32,7 @@ func broken(t *testing.T, lasts time.Duration) (*Cluster, Fault) {
 		}
 	}
 	if n := dbPods(t, c, f); n != 1 { // the alarm
-		t.Fatalf("%d pods are there still", n)
+		t.Fatalf("%d pods still exist", n)
 	}
 	if state, err := c.Observe(t.Context(), Scope{Deployment: f.Deployment, Namespace: f.Namespace, Pools: f.Sets}); err != nil ||
 		len(state.Pods) > 0 {
@@ -82,7 +82,7 @@ func TestAFailureEndsByItself(t *testing.T) {
 		t.Errorf("it ended %s after it was renewed for 6s", lasted)
 	}
 	if err := c.RenewFault(t.Context(), f, 0); err == nil {
-		t.Error("one that is over can be renewed")
+		t.Error("an expired failure was renewed")
 	}
 }
 
@@ -98,7 +98,7 @@ func TestReplicasAreBackWithoutQuorate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "another attempt to make the pods", func() bool {
+		eventually(t, "another attempt to create the pods", func() bool {
 			seen, err := sets.Get(t.Context(), "db", metav1.GetOptions{})
 			return err == nil && seen.Status.ObservedGeneration >= set.Generation
 		})

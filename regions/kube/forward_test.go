@@ -223,7 +223,7 @@ func TestDialPodSaysWhy(t *testing.T) {
 		}
 		conn, err = dialNameServer(t, c, "authority-0", 1054)
 		if err != nil {
-			t.Fatalf("a failed port spoils others: %v", err)
+			t.Fatalf("a failed port affects other ports: %v", err)
 		}
 		speak(t, conn, "still there")
 	})
@@ -244,10 +244,10 @@ func TestDialPodHeedsDeadlines(t *testing.T) {
 		f.silent.Store(true)
 		begun := time.Now()
 		if _, err := dialWithin(t, 100*time.Millisecond, f.cluster(t), "authority-0", 1054); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a server that says nothing: %v", err)
+			t.Errorf("unresponsive server: %v", err)
 		}
 		if took := time.Since(begun); took > 4*time.Second { // its own patience is 5 s
-			t.Errorf("a server that says nothing was waited for %s", took)
+			t.Errorf("waited %s for an unresponsive server", took)
 		}
 		f.CloseClientConnections()
 	})
@@ -261,7 +261,7 @@ func TestDialPodOutlivesASilentSPDY(t *testing.T) {
 	c := f.cluster(t)
 	f.silentSPDY.Store(true)
 	if _, err := dialWithin(t, 100*time.Millisecond, c, "authority-0", 1054); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a server that says nothing: %v", err)
+		t.Errorf("unresponsive server: %v", err)
 	}
 	f.silentSPDY.Store(false)
 	eventually(t, "a tunnel to a server that answers again", func() bool {

@@ -215,7 +215,7 @@ func TestCredentialsInOtherHands(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	if got := credentialsSecret(t, c, namespace).Data["kubeconfig"]; string(got) != "theirs" {
-		t.Error("it was written over")
+		t.Error("the Secret was overwritten")
 	}
 }
 
@@ -247,7 +247,7 @@ func TestCredentialsMayNotBeRead(t *testing.T) {
 	limited := rig.open(t, Options{Version: "test"})
 	var state *regions.NameServerState
 	var looked bool
-	eventually(t, "the role is in force", func() bool {
+	eventually(t, "the role takes effect", func() bool {
 		var err error
 		state, looked, err = limited.nameServer(t.Context(), insideScope(t, c, namespace, time.Now))
 		return err == nil

@@ -80,7 +80,7 @@ func TestNodeGone(t *testing.T) {
 		"a zone without nodes":          {tiedTo(corev1.LabelTopologyZone, "z"), ""},
 		"several nodes":                 {tiedTo(corev1.LabelHostname, "b", "a"), ""},
 		"another term fits":             {either, ""},
-		"reached from everywhere":       {&corev1.PersistentVolume{}, ""},
+		"no node affinity":              {&corev1.PersistentVolume{}, ""},
 		"not read":                      {nil, ""},
 	} {
 		assert.Check(t, nodeGone(test.volume, nodes) == test.want, name)

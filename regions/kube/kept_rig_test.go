@@ -50,12 +50,12 @@ func newDiskRig(t *testing.T) *diskRig {
 	r.life = &dying{RoundTripper: r.mortal.http.Transport}
 	r.mortal.http.Transport = r.life
 	applyAs(t, admin, database(namespace, 1), "test", false)
-	eventually(t, "a replica with its disk", func() bool {
+	eventually(t, "a replica with its PVC", func() bool {
 		state := r.state()
 		return len(state.Pods) == 1 && state.Pods[0].Up() && state.Claims[0].Phase == "Bound"
 	})
 	r.disk = regions.DisksOf(r.state(), regions.ReplicaID{Cluster: "c1", Pool: "db"}, time.Unix(1800000000, 0).UTC())[0]
-	assert.Assert(t, r.claim(r.disk.Claim).Annotations["volume.kubernetes.io/selected-node"] != "", "it waited for no consumer")
+	assert.Assert(t, r.claim(r.disk.Claim).Annotations["volume.kubernetes.io/selected-node"] != "", "the PVC was bound without a consumer")
 	r.neverFree()
 	return r
 }
@@ -72,7 +72,7 @@ func (r *diskRig) neverFree() {
 		for event := range events.ResultChan() {
 			if volume, ok := event.Object.(*corev1.PersistentVolume); ok {
 				if ref := volume.Spec.ClaimRef; ref == nil || ref.Name == r.disk.Claim && string(ref.UID) != r.disk.UID {
-					r.t.Errorf("the volume was free for a new claim of the former name: %+v", ref)
+					r.t.Errorf("the PV was available to a new PVC with the previous name: %+v", ref)
 				}
 			}
 		}
@@ -123,7 +123,7 @@ func (r *diskRig) through(call diskCall) (writes int) {
 	r.t.Helper()
 	for r.killed(call) {
 		writes++
-		assert.Assert(r.t, writes < 5, "it never ends")
+		assert.Assert(r.t, writes < 5, "the operation never finishes")
 	}
 	return writes
 }
@@ -132,14 +132,14 @@ func (r *diskRig) through(call diskCall) (writes int) {
 func (r *diskRig) shrink() {
 	r.t.Helper()
 	applyAs(r.t, r.admin, database(r.scope.Namespace, 0), "test", false)
-	eventually(r.t, "the claim is gone", func() bool { return r.claim(r.disk.Claim) == nil })
+	eventually(r.t, "the PVC is deleted", func() bool { return r.claim(r.disk.Claim) == nil })
 }
 
 // discard deletes a disk, is killed after every write, and returns what stays.
 func (r *diskRig) discard(disk regions.GivenUp) string {
 	r.t.Helper()
 	var remains regions.Remains
-	eventually(r.t, "the disk is gone", func() bool {
+	eventually(r.t, "the PV is deleted", func() bool {
 		return !r.killed(func(c *Cluster, ctx context.Context, scope Scope, _ regions.GivenUp) (err error) {
 			remains, err = c.DiscardDisk(ctx, scope, disk)
 			return err

@@ -19,7 +19,7 @@ import (
 func TestKeptDisks(t *testing.T) {
 	t.Parallel()
 	for name, story := range map[string]func(*testing.T, *diskRig){
-		"replaced": replacedDisk, "half kept": halfKeptDisk, "deleted by hand": droppedDisk, "retained by its class": retainedDisk,
+		"replaced": replacedDisk, "partially retained": halfKeptDisk, "deleted by hand": droppedDisk, "retained by its class": retainedDisk,
 		"forged": forgedDisks, "left": leftDisk, "stranded": strandedDisk,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -32,11 +32,11 @@ func TestKeptDisks(t *testing.T) {
 // The StatefulSet makes a new claim of the same name while the former volume has none.
 func replacedDisk(t *testing.T, r *diskRig) {
 	ctx, before := t.Context(), r.volume()
-	assert.ErrorIs(t, r.admin.GiveUpClaim(ctx, r.scope, r.disk), ErrChanged, "the volume would go with its claim")
+	assert.ErrorIs(t, r.admin.GiveUpClaim(ctx, r.scope, r.disk), ErrChanged, "the PV would be deleted with its PVC")
 	assert.Equal(t, r.through((*Cluster).RetainVolume), 1)
 	assert.Equal(t, r.through((*Cluster).GiveUpClaim), 1)
 	assert.ErrorIs(t, r.admin.KeepVolume(ctx, r.scope, r.disk), ErrChanged, "its pod still runs")
-	eventually(t, "the replica has another disk", func() bool {
+	eventually(t, "the replica has a new PV", func() bool {
 		state := r.state()
 		if len(state.Pods) == 1 && (r.disk.In(state) != nil || len(state.Claims) == 0) {
 			_ = r.admin.DeletePod(ctx, r.scope.Namespace, "db-0", state.Pods[0].UID, state.Pods[0].ResourceVersion) // or next time
@@ -44,7 +44,7 @@ func replacedDisk(t *testing.T, r *diskRig) {
 		return len(state.Claims) == 1 && state.Claims[0].UID != r.disk.UID && state.Claims[0].Phase == "Bound"
 	})
 	assert.Equal(t, r.through((*Cluster).KeepVolume), 2)
-	eventually(t, "the kept claim is bound without a consumer", func() bool {
+	eventually(t, "the retained PVC is bound without a consumer", func() bool {
 		return r.claim(r.disk.KeptName()).Status.Phase == corev1.ClaimBound
 	})
 	for _, call := range []diskCall{(*Cluster).RetainVolume, (*Cluster).GiveUpClaim, (*Cluster).KeepVolume} {
@@ -87,8 +87,8 @@ func droppedDisk(t *testing.T, r *diskRig) {
 	r.through((*Cluster).GiveUpClaim)
 	r.shrink()
 	r.through((*Cluster).KeepVolume)
-	eventually(t, "the kept claim is bound", func() bool { return r.claim(r.disk.KeptName()).Status.Phase == corev1.ClaimBound })
-	assert.Assert(t, r.discard(r.disk) != "" && r.volume() != nil, "its former name is no reason to take it from its kept claim")
+	eventually(t, "the retained PVC is bound", func() bool { return r.claim(r.disk.KeptName()).Status.Phase == corev1.ClaimBound })
+	assert.Assert(t, r.discard(r.disk) != "" && r.volume() != nil, "the PV must stay bound to its retained PVC")
 	assert.NilError(t, r.admin.EraseClaim(t.Context(), r.scope.Namespace, r.disk.KeptName()))
 	eventually(t, "the volume is released", func() bool { return r.volume().Status.Phase == corev1.VolumeReleased })
 	assert.Equal(t, r.through((*Cluster).KeepVolume), 0)
@@ -136,7 +136,7 @@ func forgedDisks(t *testing.T, r *diskRig) {
 		"another UID":                   {forge(func(g *regions.GivenUp) { g.UID = "another" }), calls},
 		"no UID":                        {forge(func(g *regions.GivenUp) { g.UID = "" }), calls},
 		"another replica":               {forge(func(g *regions.GivenUp) { g.Replica.Ordinal = 7 }), calls},
-		"a claim of others":             {regions.GivenUp{Replica: own.Replica, Claim: "photos", UID: string(foreign.UID)}, calls},
+		"an unrelated PVC":              {regions.GivenUp{Replica: own.Replica, Claim: "photos", UID: string(foreign.UID)}, calls},
 	} {
 		for i, call := range test.calls {
 			r.life.dead = false
@@ -164,7 +164,7 @@ func leftDisk(t *testing.T, r *diskRig) {
 	user := limited.open(t, Options{})
 	applyAs(t, r.admin, database(namespace, 0), "test", false)
 	var remains regions.Remains
-	eventually(t, "the claim is gone", func() bool {
+	eventually(t, "the PVC is deleted", func() bool {
 		remains, err = user.DiscardDisk(ctx, r.scope, r.disk) // refused until the server knows the role
 		return err == nil && remains.Awaited == ""
 	})
@@ -187,7 +187,7 @@ func strandedDisk(t *testing.T, r *diskRig) {
 		assert.Check(t, core.PersistentVolumes().Delete(context.WithoutCancel(ctx), volume.Name, metav1.DeleteOptions{}))
 	})
 	applyAs(t, r.admin, database(r.scope.Namespace, 2), "test", false)
-	eventually(t, "the node is missed", func() bool {
+	eventually(t, "the node is reported missing", func() bool {
 		return slices.ContainsFunc(r.state().Claims, func(c regions.ClaimState) bool { return c.NodeGone != "" })
 	})
 	claims := r.state().Claims

@@ -49,26 +49,26 @@ func TestBelongs(t *testing.T) {
 		owner string
 		lacks []string
 	}{
-		"its set is there":            {pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("1")}},
-		"its set was deleted with it": {pod: ownedPod("StatefulSet", "db", "1"), ends: true},
-		"another set has the name of its own": {
+		"StatefulSet exists":                {pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("1")}},
+		"StatefulSet deleted with its pods": {pod: ownedPod("StatefulSet", "db", "1"), ends: true},
+		"another StatefulSet has the owner's name": {
 			pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("2")}, ends: true,
 		},
-		"its set is being deleted with it": {
+		"StatefulSet is terminating with its pods": {
 			pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("1", "foregroundDeletion")}, ends: true,
 		},
-		"its set is being deleted around it": {
+		"StatefulSet is terminating, orphaning its pods": {
 			pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("1", "orphan")}, loose: true,
 		},
-		"its set was deleted around it":  {pod: ownedPod("", "", ""), loose: true},
-		"its set is about to take it up": {pod: ownedPod("", "", ""), sets: []*appsv1.StatefulSet{set("2")}},
+		"pod is orphaned":            {pod: ownedPod("", "", ""), loose: true},
+		"pod is about to be adopted": {pod: ownedPod("", "", ""), sets: []*appsv1.StatefulSet{set("2")}},
 		"it lost a label": {
 			pod: renamed, sets: []*appsv1.StatefulSet{set("1")}, loose: true, lacks: []string{"app=db"},
 		},
 		"it has a label that it should not have": {
 			pod: outdated, sets: []*appsv1.StatefulSet{set("1")}, loose: true, lacks: []string{"!old"},
 		},
-		"somebody else owns it, with or without it": {
+		"pod has another owner": {
 			pod: ownedPod("Job", "copy", "9"), sets: []*appsv1.StatefulSet{set("1")}, loose: true, owner: "Job/copy",
 		},
 	}

@@ -40,14 +40,14 @@ func TestMerged(t *testing.T) {
 				container["resources"] = map[string]any{"requests": map[string]any{"cpu": "1", "memory": "2Gi"}}
 			},
 		},
-		"our node selector no more": {
+		"managed node selector removed": {
 			`"resources":{"requests":{"cpu":"1"}},"env":[{"name":"OURS","value":"1"}]`, `"hostNetwork":false`,
 			func(spec, container map[string]any) {
 				spec["nodeSelector"] = nil
 				container["resources"] = map[string]any{"requests": map[string]any{"cpu": "1", "memory": nil}}
 			},
 		},
-		"our variable no more": {
+		"managed variable removed": {
 			`"resources":{"requests":{"cpu":"1","memory":"1Gi"}}`, `"nodeSelector":{"disk":"fast"}`,
 			func(_, container map[string]any) {
 				container["env"] = []any{map[string]any{"name": "THEIRS", "value": "2"}}

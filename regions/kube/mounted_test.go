@@ -68,7 +68,7 @@ func TestMounted(t *testing.T) {
 		writeMounted(t, dir, regions.CredentialsKubeconfig, "not: [a, kubeconfig")
 		time.Sleep(3 * time.Second)
 		if again, _, err := m.Cluster("euw1"); err != nil || again != present {
-			t.Errorf("a spoilt file took the way in: %v", err)
+			t.Errorf("a corrupt file replaced the working credentials: %v", err)
 		}
 		writeMounted(t, dir, regions.CredentialsKubeconfig, mountedKubeconfig("https://10.0.0.2:6443"))
 		replacedSoon(t, second)
@@ -86,7 +86,7 @@ func replacedSoon(t *testing.T, replaced <-chan struct{}) {
 	select {
 	case <-replaced:
 	case <-time.After(2 * mountedEvery):
-		t.Fatal("the change was not taken up")
+		t.Fatal("the change was not reloaded")
 	}
 }
 

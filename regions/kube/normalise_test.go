@@ -15,7 +15,7 @@ func TestNormalised(t *testing.T) {
 			`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p"},"spec":{"containers":[{"name":"c","resources":{"requests":{"cpu":"1000m","memory":"1024Mi"}}}]}}`,
 			`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p"},"spec":{"containers":[{"name":"c","resources":{"requests":{"cpu":"1","memory":"1Gi"}}}]}}`,
 		},
-		"a kind of others": {
+		"a custom kind": {
 			`{"apiVersion":"example.com/v1","kind":"Widget","spec":{"cpu":"1000m"}}`,
 			`{"apiVersion":"example.com/v1","kind":"Widget","spec":{"cpu":"1000m"}}`,
 		},

@@ -50,14 +50,14 @@ func TestObserveNamesWhatItMayNotSee(t *testing.T) {
 	weak := r.open(t, Options{})
 	var state regions.ClusterState
 	var err error
-	eventually(t, "the roles are in force", func() bool {
+	eventually(t, "the roles take effect", func() bool {
 		state, err = weak.Observe(t.Context(), dbScope(namespace))
 		return err == nil
 	})
 	if want := []string{"nodes", regions.NotLookedElsewhere}; !slices.Equal(state.NotLooked, want) {
-		t.Errorf("not looked at: %q, want %q", state.NotLooked, want)
+		t.Errorf("not checked: %q, want %q", state.NotLooked, want)
 	}
 	if state, err = admin.Observe(t.Context(), dbScope(namespace)); err != nil || len(state.NotLooked) != 0 {
-		t.Errorf("who may look everywhere did not look at %q, %v", state.NotLooked, err)
+		t.Errorf("not checked despite full permissions: %q, %v", state.NotLooked, err)
 	}
 }

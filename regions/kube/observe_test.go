@@ -97,7 +97,7 @@ func TestExec(t *testing.T) {
 	request := ExecRequest{Namespace: namespace, Pod: "p", Container: "c", Argv: []string{"echo", "a b", "$HOME"}}
 	result, err := c.Exec(t.Context(), request)
 	if err != nil || result.Stdout != "a b $HOME\n" || result.ExitCode != 0 || result.Truncated {
-		t.Errorf("%+v, %v; argv is to reach the command as it is", result, err)
+		t.Errorf("%+v, %v; want argv passed unchanged", result, err)
 	}
 	request.Argv = []string{"false"}
 	result, err = c.Exec(t.Context(), request)

@@ -52,7 +52,7 @@ func TestOpenings(t *testing.T) {
 			`{podSelector: {}, egress: [{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}]}]}`, barredNames(),
 			false, false,
 		},
-		"the cache of names on each node": {
+		"the node-local DNS cache": {
 			`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 169.254.20.10/32}}], ports: [{port: 53, protocol: UDP}]}]}`, barredNames(),
 			true, false,
 		},

@@ -123,8 +123,8 @@ func TestReturns(t *testing.T) {
 		"its zone is cordoned": {func(s *site) {
 			cordon(s, "a1", "a2")
 		}, "cordoned: a1, a2" + elsewhere, "cordoned: a1, a2" + elsewhere, 1},
-		"its disk is on the network": {func(s *site) { cordon(s, "a1", "a2"); s.volume.Spec.NodeAffinity = nil }, "b1", "b1", 1},
-		"its disk is in its node": {func(s *site) {
+		"network volume": {func(s *site) { cordon(s, "a1", "a2"); s.volume.Spec.NodeAffinity = nil }, "b1", "b1", 1},
+		"local volume": {func(s *site) {
 			cordon(s, "a1")
 			s.volume.Spec.NodeAffinity.Required = onLabel(corev1.LabelHostname, "a1")
 		}, "cordoned: a1; volume node affinity conflict: a2, b1, b2", "cordoned: a1; volume node affinity conflict: a2, b1, b2", 1},
@@ -149,15 +149,15 @@ func TestReturns(t *testing.T) {
 			cordon(s, "a2")
 			s.set.Spec.Template.Spec.Tolerations = []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpExists}}
 		}, "cordoned: a2; untolerated taint (dedicated=x:NoSchedule): a1" + elsewhere, "a1", 1},
-		"the newest template goes to other nodes": {func(s *site) {
+		"the newest template selects other nodes": {func(s *site) {
 			s.nodes["a2"].Labels["pool"] = "new"
 			s.set.Spec.Template.Spec.NodeSelector = toPool("new")
 		}, "a1", "a2", 1},
-		"the newest template leads nowhere": {func(s *site) {
+		"the newest template matches no node": {func(s *site) {
 			s.nodes["b2"].Labels["pool"] = "new"
 			s.set.Spec.Template.Spec.NodeSelector = toPool("new")
 		}, "a1", "not matching the pod's node selector or affinity: a1, a2" + elsewhere, 1},
-		"what is about to be applied goes to other nodes": {func(s *site) {
+		"the pending template selects other nodes": {func(s *site) {
 			cordon(s, "a1")
 			s.nodes["a2"].Labels["pool"] = "new"
 			s.set.Spec.Template.Spec.NodeSelector = toPool("old")
@@ -190,7 +190,7 @@ func TestReturns(t *testing.T) {
 				pod.ReturnUpdated, read, test.same, test.updated, test.volumes)
 		}
 		if slices.Contains(state.NotLooked, regions.NotLookedVolumes) != s.forbidden {
-			t.Errorf("%s: not looked at: %q", name, state.NotLooked)
+			t.Errorf("%s: not checked: %q", name, state.NotLooked)
 		}
 	}
 }

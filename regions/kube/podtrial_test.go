@@ -44,7 +44,7 @@ func TestTryPods(t *testing.T) {
 		},
 		{name: "a quota", says: refuses("exceeded quota: q, requested: pods=1, used: pods=3, limited: pods=3")},
 		{name: "a webhook", says: refuses("denied"), unknown: "denied"},
-		{name: "an account that is still to be made", says: func(pod corev1.Pod) string {
+		{name: "ServiceAccount not created yet", says: func(pod corev1.Pod) string {
 			if pod.Spec.ServiceAccountName != "" {
 				return `error looking up service account n/db: serviceaccount "db" not found`
 			}
@@ -155,13 +155,13 @@ func TestPodsAreTriedWhereSomeAreMade(t *testing.T) {
 		wanted, live, after *unstructured.Unstructured
 		want                bool
 	}{
-		"nothing changes":           {settled(), settled(), settled(), false},
-		"a label of the set":        {settled(), settled(), changed("b", "metadata", "labels", "a"), false},
-		"a label of the pods":       {settled(), settled(), changed("b", "spec", "template", "metadata", "labels", "a"), true},
-		"more replicas":             {changed(int64(4), "spec", "replicas"), settled(), settled(), true},
-		"a replica is away":         {settled(), changed(int64(2), "status", "readyReplicas"), settled(), true},
-		"a replica is to be redone": {settled(), changed(int64(2), "status", "updatedReplicas"), settled(), true},
-		"no dry run":                {settled(), settled(), nil, true},
+		"nothing changes":             {settled(), settled(), settled(), false},
+		"a label of the set":          {settled(), settled(), changed("b", "metadata", "labels", "a"), false},
+		"a label of the pods":         {settled(), settled(), changed("b", "spec", "template", "metadata", "labels", "a"), true},
+		"more replicas":               {changed(int64(4), "spec", "replicas"), settled(), settled(), true},
+		"a replica is missing":        {settled(), changed(int64(2), "status", "readyReplicas"), settled(), true},
+		"a replica will be recreated": {settled(), changed(int64(2), "status", "updatedReplicas"), settled(), true},
+		"no dry run":                  {settled(), settled(), nil, true},
 	} {
 		if got := makesPods(test.wanted, test.live, test.after); got != test.want {
 			t.Errorf("%s: %t", name, got)

@@ -26,7 +26,7 @@ func TestProbeJob(t *testing.T) {
 	job := someProbe(90 * time.Second).job()
 	spec := job.Spec
 	if *spec.ActiveDeadlineSeconds != 90 || *spec.TTLSecondsAfterFinished != 0 || *spec.BackoffLimit != 0 {
-		t.Errorf("it outlives its time: %+v", spec)
+		t.Errorf("the Job has no proper time limit: %+v", spec)
 	}
 	if labels := spec.Template.Labels; len(labels) != 1 || labels["quorate.dev/preflight"] != "bank" {
 		t.Errorf("labels of the pod: %v", labels)
@@ -38,7 +38,7 @@ func TestProbeJob(t *testing.T) {
 	}
 	if *pod.AutomountServiceAccountToken || !*pod.SecurityContext.RunAsNonRoot ||
 		!*pod.Containers[0].SecurityContext.ReadOnlyRootFilesystem {
-		t.Errorf("it may do more than it has to: %+v", pod)
+		t.Errorf("the pod has excess privileges: %+v", pod)
 	}
 }
 
@@ -47,7 +47,7 @@ func TestProbeListensBeforeItIsAsked(t *testing.T) {
 	t.Parallel()
 	readiness := someProbe(time.Minute).job().Spec.Template.Spec.Containers[0].ReadinessProbe
 	if readiness == nil || readiness.TCPSocket == nil || readiness.TCPSocket.Port.IntValue() != 8080 {
-		t.Errorf("nobody finds out whether it listens at the last port that it opens: %+v", readiness)
+		t.Errorf("the readiness probe does not check the last port: %+v", readiness)
 	}
 	running := corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}
 	pod := corev1.Pod{Status: corev1.PodStatus{

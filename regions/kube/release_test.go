@@ -24,10 +24,10 @@ func TestRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := c.Release(t.Context(), namespace, "db", 3, "1"); !errors.Is(err, ErrChanged) {
-		t.Errorf("on an old picture: %v, want ErrChanged", err)
+		t.Errorf("stale resourceVersion: %v, want ErrChanged", err)
 	}
 	if _, err := c.Release(t.Context(), namespace, "db", 3, ""); err == nil {
-		t.Error("without a picture it is not refused")
+		t.Error("a release without a resourceVersion was accepted")
 	}
 	// Its controller writes status all the time: take the newest picture, as the engine does.
 	for range 20 {
@@ -53,7 +53,7 @@ func TestRelease(t *testing.T) {
 		t.Errorf("%+v", set)
 	}
 	if _, err := c.ApplyStatefulSet(t.Context(), database(namespace, 3)); err == nil {
-		t.Error("a released set is applied without the hold")
+		t.Error("a released StatefulSet was applied without pinning the partition")
 	}
 }
 

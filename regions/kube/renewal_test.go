@@ -200,7 +200,7 @@ func TestRenewal(t *testing.T) {
 	r.now, r.expires = r.now.Add(60*renewalDay), r.expires.Add(90*renewalDay)
 	r.look(t)
 	if token, _ := r.stored(t); token != "token-3" || r.denied != 0 {
-		t.Errorf("what was written to the file last does not count: %s; %d", token, r.denied)
+		t.Errorf("the latest token in the file is not used: %s; %d", token, r.denied)
 	}
 	if strings.Contains(r.logged.String(), "token-") {
 		t.Errorf("a token is in the log:\n%s", r.logged)
@@ -220,7 +220,7 @@ func TestRenewalRaces(t *testing.T) {
 	r.now, r.expires = r.now.Add(40*renewalDay), r.expires.Add(40*renewalDay)
 	r.refuses = storeAttempts
 	if err := r.Look(t.Context()); !errors.Is(err, ErrChanged) {
-		t.Errorf("conflicts without an end: %v", err)
+		t.Errorf("persistent conflicts: %v", err)
 	}
 	given := len(r.given)
 	r.look(t)
@@ -271,7 +271,7 @@ func TestRenewalTooLate(t *testing.T) {
 	r.look(t)
 	r.look(t)
 	if got := strings.Count(r.logged.String(), "level=WARN"); got != 1 || len(r.given) != 0 {
-		t.Errorf("said %d times; given %q:\n%s", got, r.given, r.logged)
+		t.Errorf("logged %d times; issued %q:\n%s", got, r.given, r.logged)
 	}
 	if err := os.Remove(filepath.Join(r.dir, "euw1.token")); err != nil {
 		t.Fatal(err)

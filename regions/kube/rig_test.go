@@ -213,7 +213,7 @@ func eventually(t *testing.T, what string, condition func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("did not come about: %s", what)
+			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }

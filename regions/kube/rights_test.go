@@ -21,15 +21,15 @@ func TestRulesGiveRights(t *testing.T) {
 		right regions.Right
 		want  bool
 	}{
-		"all":                   {rule(list("*"), list("*"), list("*")), exec, true},
-		"exactly":               {rule(list("apps"), list("statefulsets"), list("list", "get"), "other", "db"), get, true},
-		"another name":          {rule(list("apps"), list("statefulsets"), list("get"), "other"), get, false},
-		"a name where any is":   {rule(list(""), list("pods/exec"), list("create"), "db-0"), exec, false},
-		"another verb":          {rule(list("apps"), list("statefulsets"), list("list")), get, false},
-		"another group":         {rule(list(""), list("statefulsets"), list("get")), get, false},
-		"the resource alone":    {rule(list(""), list("pods"), list("create")), exec, false},
-		"any one's subresource": {rule(list(""), list("*/exec"), list("create")), exec, true},
-		"another subresource":   {rule(list(""), list("*/log"), list("create")), exec, false},
+		"all":                         {rule(list("*"), list("*"), list("*")), exec, true},
+		"exactly":                     {rule(list("apps"), list("statefulsets"), list("list", "get"), "other", "db"), get, true},
+		"another name":                {rule(list("apps"), list("statefulsets"), list("get"), "other"), get, false},
+		"one name instead of all":     {rule(list(""), list("pods/exec"), list("create"), "db-0"), exec, false},
+		"another verb":                {rule(list("apps"), list("statefulsets"), list("list")), get, false},
+		"another group":               {rule(list(""), list("statefulsets"), list("get")), get, false},
+		"the resource alone":          {rule(list(""), list("pods"), list("create")), exec, false},
+		"subresource of any resource": {rule(list(""), list("*/exec"), list("create")), exec, true},
+		"another subresource":         {rule(list(""), list("*/log"), list("create")), exec, false},
 	} {
 		if got := gives(test.rule, test.right); got != test.want {
 			t.Errorf("%s: %t, want %t", name, got, test.want)

@@ -31,7 +31,7 @@ func TestSharedState(t *testing.T) {
 	var present string
 	r.refuses = 2
 	if err := shared.Update(t.Context(), shares("one", &present)); err != nil || present != "" {
-		t.Errorf("after two that were faster: %v, on %q", err, present)
+		t.Errorf("after two conflicts: %v, on %q", err, present)
 	}
 	version := r.version
 	if err := shared.Update(t.Context(), func([]byte) ([]byte, error) { return nil, nil }); err != nil || r.version != version {
@@ -55,7 +55,7 @@ func TestSharedState(t *testing.T) {
 		t.Errorf("too much: %v, on %q", err, present)
 	}
 	if left := r.secret["data"].(map[string]any)[regions.CredentialsState]; left != "" {
-		t.Errorf("what grows old is left there: %v", left)
+		t.Errorf("stale data remains: %v", left)
 	}
 	if token, _ := r.stored(t); token != "token-0" {
 		t.Errorf("the token is %q", token)
@@ -114,13 +114,13 @@ func TestSharedStateBesideCredentials(t *testing.T) {
 	mustIssue(t, c, scope)
 	before := credentialsSecret(t, c, namespace)
 	if string(before.Data[regions.CredentialsState]) != "one" || string(before.Data["c1.token"]) == string(token) {
-		t.Error("a run took away what the name server knew, or issued nothing")
+		t.Error("a run removed the DNS server's state, or issued nothing")
 	}
 	if err := shared.Update(t.Context(), shares("two", &present)); err != nil || present != "one" {
 		t.Errorf("%v, on %q", err, present)
 	}
 	if after := credentialsSecret(t, c, namespace); string(after.Data["c1.token"]) != string(before.Data["c1.token"]) ||
 		len(after.Data) != 3 {
-		t.Errorf("the name server changed the credentials: %d keys", len(after.Data))
+		t.Errorf("the DNS server changed the credentials: %d keys", len(after.Data))
 	}
 }

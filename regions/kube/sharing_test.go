@@ -98,7 +98,7 @@ func TestNotSharedWithoutUs(t *testing.T) {
 	t.Parallel()
 	managed := coOwned("kubectl-client-side-apply", metav1.ManagedFieldsOperationUpdate, "").GetManagedFields()
 	if sharedAt(managed, "kubectl-client-side-apply", fieldpath.MakePathOrDie("data", "b")) {
-		t.Error("what quorate never applied counts as shared with it")
+		t.Error("an object that quorate never applied counts as shared")
 	}
 }
 
@@ -126,7 +126,7 @@ func TestNothingInTheWayOfTheNextVersion(t *testing.T) {
 		t.Fatal(conflicts)
 	}
 	if conflicts := set.apply(ManagerQuorate, appliedSet(t, "db:v2", after), false); len(conflicts) == 0 {
-		t.Fatal("nothing was in the way: this test shows nothing")
+		t.Fatal("no conflict: the test is vacuous")
 	}
 	if shared := sharedWith(set.seen()); !slices.Equal(shared, []string{"velero-server"}) {
 		t.Fatalf("shared with %v", shared)
@@ -141,10 +141,10 @@ func TestNothingInTheWayOfTheNextVersion(t *testing.T) {
 	next := appliedSet(t, "db:v2", after)
 	next.Object["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)["terminationGracePeriodSeconds"] = int64(300)
 	if conflicts := set.apply(ManagerQuorate, next, false); len(conflicts) > 0 {
-		t.Errorf("in the way are %v", conflicts)
+		t.Errorf("conflicts: %v", conflicts)
 	}
 	if text := fmt.Sprint(set.seen().Object); !strings.Contains(text, "THEIRS") || !strings.Contains(text, "db:v2") {
-		t.Errorf("what others added is gone, or what is new is not there: %s", text)
+		t.Errorf("fields of other managers were removed, or new fields are missing: %s", text)
 	}
 }
 
@@ -168,11 +168,11 @@ func TestConflictsOverValues(t *testing.T) {
 		}, 1},
 		"kubectl set another image": {func(set *managedObject) { set.update("kubectl-set", image(set, "db:v9")) }, 1},
 		"kubectl applied another":   {func(set *managedObject) { set.apply("kubectl", appliedSet(t, "db:v9", resources), true) }, 1},
-		"somebody set it and back": {func(set *managedObject) {
+		"changed and reverted": {func(set *managedObject) {
 			set.update("hand", image(set, "db:v9"))
 			set.update("hand", image(set, "db:v1"))
 		}, 1},
-		"a backup tool made it whole": {func(set *managedObject) { *set = *madeBy(t, "velero-server", wholeSet(t)) }, 1},
+		"restored by a backup tool": {func(set *managedObject) { *set = *madeBy(t, "velero-server", wholeSet(t)) }, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := madeBy(t, "nobody", appliedSet(t, "db:v0", resources))
@@ -182,7 +182,7 @@ func TestConflictsOverValues(t *testing.T) {
 			before := set.seen()
 			conflicts := set.apply(ManagerQuorate, appliedSet(t, "db:v2", resources), false)
 			if len(conflicts) == 0 {
-				t.Fatal("nobody is in the way: this test shows nothing")
+				t.Fatal("no conflicting manager: the test is vacuous")
 			}
 			set.apply(ManagerQuorate, appliedSet(t, "db:v2", resources), true)
 			if valued, shared := sortConflicts(conflicts, before, set.seen()); len(valued) != test.valued || len(shared) != 1-test.valued {

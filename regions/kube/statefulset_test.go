@@ -41,12 +41,12 @@ func TestInstallSplitsTheManagers(t *testing.T) {
 	// Each case is an installation that was cut off at another point.
 	cases := map[string]func(*testing.T, *Cluster, target){
 		"from nothing": func(*testing.T, *Cluster, target) {},
-		"cut off after the creation": func(t *testing.T, c *Cluster, at target) {
+		"interrupted after creation": func(t *testing.T, c *Cluster, at target) {
 			if err := c.create(t.Context(), at, 3); err != nil {
 				t.Fatal(err)
 			}
 		},
-		"cut off after the take-over": func(t *testing.T, c *Cluster, at target) {
+		"interrupted after adoption": func(t *testing.T, c *Cluster, at target) {
 			if err := c.create(t.Context(), at, 3); err != nil {
 				t.Fatal(err)
 			}
@@ -89,7 +89,7 @@ func wantNoPodEver(t *testing.T, c *Cluster, namespace string) {
 		t.Fatal(err)
 	}
 	if len(state.Pods)+len(state.Claims) != 0 {
-		t.Errorf("pods %v, claims %v; an installation starts with none", state.Pods, state.Claims)
+		t.Errorf("pods %v, PVCs %v; an installation starts with none", state.Pods, state.Claims)
 	}
 }
 
@@ -216,7 +216,7 @@ func TestSetRolloutPrecondition(t *testing.T) {
 		t.Errorf("%v, want ErrChanged", err)
 	}
 	if _, conflicts := errors.AsType[*Conflict](err); conflicts {
-		t.Error("a changed resourceVersion was taken for a conflict over fields")
+		t.Error("a changed resourceVersion was reported as a field conflict")
 	}
 	if set := observeSet(t, c, namespace); set.Partition != 4 {
 		t.Errorf("partition %d, want 4", set.Partition)
@@ -228,7 +228,7 @@ func TestSetRolloutPrecondition(t *testing.T) {
 		}
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: -1}, ""); err == nil {
-		t.Error("negative replicas were taken")
+		t.Error("negative replicas were accepted")
 	}
 }
 

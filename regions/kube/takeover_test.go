@@ -85,7 +85,7 @@ func TestApplyTakesOverOwnership(t *testing.T) {
 	applyAs(t, c, stripped(live).Object, "importer", true)
 	if _, conflicts := errors.AsType[*Conflict](second(c.Apply(t.Context(), deployment,
 		ApplyOptions{Manager: ManagerQuorate}))); !conflicts {
-		t.Error("nothing conflicts: this test shows nothing")
+		t.Error("no conflict: the test is vacuous")
 	}
 	if _, err := c.Apply(t.Context(), deployment, ApplyOptions{Manager: ManagerQuorate, TakeOver: true}); err != nil {
 		t.Error(err)
@@ -111,7 +111,7 @@ func TestTakeOverIsBoundToWhatWasSeen(t *testing.T) {
 		t.Errorf("%v, want ErrChanged", err)
 	}
 	if _, err := c.takeOver(t.Context(), at, nil, ApplyOptions{Manager: ManagerQuorate, TakeOver: true}); !errors.Is(err, ErrChanged) {
-		t.Errorf("taken for absent: %v, want ErrChanged", err)
+		t.Errorf("assumed absent: %v, want ErrChanged", err)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestDeleteLooksFirst(t *testing.T) {
 		t.Errorf("%v, want NotOurs", err)
 	}
 	if live, err := c.get(t.Context(), at); err != nil || live == nil {
-		t.Fatalf("what kubectl alone manages is gone, %v", err)
+		t.Fatalf("an object managed only by kubectl was deleted, %v", err)
 	}
 	if _, err := c.Apply(t.Context(), at.object.Object, ApplyOptions{Manager: ManagerQuorate}); err != nil {
 		t.Fatal(err)
@@ -141,7 +141,7 @@ func TestDeleteLooksFirst(t *testing.T) {
 	}
 	applyAs(t, c, configMap(namespace, "cm", map[string]any{"a": "1", "b": "2"}), "kubectl", false)
 	if err := c.deleteSeen(t.Context(), at, seen); !errors.Is(err, ErrChanged) {
-		t.Errorf("an object that moved on: %v, want ErrChanged", err)
+		t.Errorf("a modified object: %v, want ErrChanged", err)
 	}
 	for range 2 { // the second time it is gone already
 		if err := c.Delete(t.Context(), ref); err != nil {
@@ -248,7 +248,7 @@ func TestALeaseWithoutADurationRunsOut(t *testing.T) {
 	now := func() time.Time { return clock }
 	request := LeaseRequest{Holder: "h", Duration: 30 * time.Second}
 	if _, taken := errors.AsType[*Held](second(c.AcquireLease(t.Context(), namespace, "l", request, now))); !taken {
-		t.Error("it was taken at once")
+		t.Error("the Lease was acquired immediately")
 	}
 	clock = clock.Add(request.Duration)
 	if state, err := c.AcquireLease(t.Context(), namespace, "l", request, now); err != nil || state.Holder != "h" {

@@ -55,9 +55,9 @@ func TestMarkStatefulSet(t *testing.T) {
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 3},
 		before.ResourceVersion); !errors.Is(err, ErrChanged) {
-		t.Errorf("a write that was decided before: %v", err)
+		t.Errorf("a stale write: %v", err)
 	}
-	eventually(t, "a write as of now", func() bool { // its controller writes the status meanwhile
+	eventually(t, "an up-to-date write", func() bool { // its controller writes the status meanwhile
 		_, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 3},
 			observeSet(t, c, namespace).ResourceVersion)
 		if err != nil && !errors.Is(err, ErrChanged) {

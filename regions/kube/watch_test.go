@@ -25,7 +25,7 @@ func await(t *testing.T, snapshots <-chan Snapshot, what string, wanted func(Sna
 			}
 			last = s
 		case <-deadline:
-			t.Fatalf("did not come: %s; last: %+v", what, last)
+			t.Fatalf("timed out waiting for: %s; last: %+v", what, last)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func TestBesideArgoCD(t *testing.T) {
 		wanted := object("bank")
 		state := compareOne(t, c, namespace, wanted)
 		if len(state.Conflicts)+len(state.Shared) > 0 || state.Rejected != "" || !equalObjects(state.Live, state.After) {
-			t.Errorf("the plan is to leave it alone: %+v", state)
+			t.Errorf("want no planned change: %+v", state)
 		}
 		var applied Applied
 		var err error

@@ -55,10 +55,10 @@ func TestPrimaryTakesUpdatesOfTheKeysHolderAlone(t *testing.T) {
 
 func updates(t *testing.T, p *servers.Primary) {
 	if out, err := tool(t, p.Address, addAPI, "nsupdate"); err == nil {
-		t.Errorf("an update without a key was taken: %s", out)
+		t.Errorf("an unsigned update was accepted: %s", out)
 	}
 	if got := dig(t, p.Address, "+short", "api.bank.test", "A"); got != "" {
-		t.Errorf("api is %q before anybody made it", got)
+		t.Errorf("api is %q before it was created", got)
 	}
 	if out, err := tool(t, p.Address, addAPI, "nsupdate", "-k", p.KeyFile); err != nil {
 		t.Errorf("nsupdate with the key: %v: %s", err, out)
@@ -70,7 +70,7 @@ func updates(t *testing.T, p *servers.Primary) {
 		t.Errorf("the transfer with the key says %s", got)
 	}
 	if got := dig(t, p.Address, "bank.test", "AXFR"); strings.Contains(got, "192.0.2.1") {
-		t.Errorf("a transfer without a key was given: %s", got)
+		t.Errorf("an unsigned transfer was allowed: %s", got)
 	}
 	if got := dig(t, p.Address, "+dnssec", "api.bank.test", "A"); strings.Contains(got, "RRSIG") != p.Config.Signed {
 		t.Errorf("signed is %v, and the answer: %s", p.Config.Signed, got)
@@ -112,7 +112,7 @@ func TestOptionsOfAPrimary(t *testing.T) {
 			t.Errorf("a name below the wildcard is %q", got)
 		}
 		if got := dig(t, p.Address, "-k", p.KeyFile, "bank.test", "AXFR"); strings.Contains(got, "192.0.2.1") {
-			t.Errorf("a transfer was given though none may be: %s", got)
+			t.Errorf("a transfer succeeded although transfers are disabled: %s", got)
 		}
 		if serial, err := p.Serial(t.Context()); serial != 4294967295 {
 			t.Errorf("the serial is %d, %v", serial, err)
