@@ -64,24 +64,24 @@ func TestContainers(t *testing.T) {
 		run  func(*testing.T, *bench)
 	}{
 		{"real pods run, keep data and find each other", podsRun},
-		{"a partition is silence, and ends", partitions},
-		{"one way only", oneWay},
-		{"a client lives in a place of its own", clientLives},
-		{"an image of one binary is on every node", imageLoads},
-		{"a network that was torn is mended", networkMends},
-		{"a killed node comes back with its pods", nodeReturns},
-		{"a stopped region is dark and comes back with its data", regionReturns},
-		{"nothing of the machine changes while it runs", func(t *testing.T, _ *bench) {
+		{"a partition drops traffic and heals", partitions},
+		{"a one-way partition", oneWay},
+		{"a client runs in its own namespace", clientLives},
+		{"a single-binary image is on every node", imageLoads},
+		{"a broken network is repaired", networkMends},
+		{"a killed node recovers with its pods", nodeReturns},
+		{"a stopped region is unreachable and recovers with its data", regionReturns},
+		{"the host is unchanged while the sandbox runs", func(t *testing.T, _ *bench) {
 			compare(t, before, lookAt(t), "/proc/sys")
 			compare(t, before, lookAt(t), "mounts")
 			compare(t, before, lookAt(t), "nft")
 			compare(t, before, lookAt(t), "file")
 		}},
-		{"after kill -9 of everything, up heals it", everythingIsKilled},
+		{"up recovers after kill -9 of all processes", everythingIsKilled},
 		{"an up that is killed midway leaves nothing after down", upIsKilled},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { b.t = t; step.run(t, b) }) {
-			t.Fatal("the rest would be misleading")
+			t.Fatal("the remaining results would be misleading")
 		}
 	}
 	b.t = t
@@ -146,19 +146,19 @@ func podsRun(t *testing.T, b *bench) {
 	for _, cluster := range []string{"use1", "euw1"} {
 		b.waitReady(cluster, "store-0")
 		if _, ok := b.etcdctl(cluster, "127.0.0.1", "put", "key", cluster); !ok {
-			t.Errorf("%s takes no write", cluster)
+			t.Errorf("%s rejects writes", cluster)
 		}
 	}
 	if zone := b.pod("use1", "store-0", `{.metadata.labels.topology\.kubernetes\.io/zone}`); !strings.HasPrefix(zone, "us-east1-") {
-		t.Errorf("the pod carries the zone %q", zone)
+		t.Errorf("the pod has zone %q", zone)
 	}
 	if zones := b.kubectl("use1", "get", "nodes", "-o",
 		`jsonpath={.items[*].metadata.labels.topology\.kubernetes\.io/zone} {.items[*].spec.podCIDR}`); zones != "us-east1-b us-east1-c 198.18.8.0/24 198.18.9.0/24" &&
 		!strings.HasPrefix(zones, "us-east1-b us-east1-c 198.1") {
-		t.Errorf("the zones were dealt as %q", zones)
+		t.Errorf("the zones were assigned as %q", zones)
 	}
 	if out, ok := b.etcdctl("use1", "front.default.svc.cluster.local", "get", "key"); !ok || !strings.Contains(out, "use1") {
-		t.Errorf("by the name of a service: %q", out)
+		t.Errorf("by Service name: %q", out)
 	}
 	b.reaches("use1", "euw1", true)
 	b.reaches("euw1", "use1", true)
@@ -175,17 +175,17 @@ func partitions(t *testing.T, b *bench) {
 	b.reaches("use1", "euw1", false)
 	b.reaches("euw1", "use1", false)
 	if _, ok := b.etcdctl("euw1", "127.0.0.1", "get", "key"); !ok {
-		t.Error("the API server of a side that is cut off does not answer the machine")
+		t.Error("the API server of a partitioned cluster is unreachable from the host")
 	}
 	if out := b.sandbox("status"); !strings.Contains(out, "partition: use1 and euw1") {
-		t.Errorf("status says nothing of the partition:\n%s", out)
+		t.Errorf("status does not report the partition:\n%s", out)
 	}
 	b.sandbox("heal", "euw1", "use1")
 	b.reaches("use1", "euw1", true)
 	b.reaches("euw1", "use1", true)
 	if _, stderr, code := b.try(b.binary, "partition", "use1", "nowhere", "--name", "it"); code == 0 ||
 		!strings.Contains(stderr, "nowhere") {
-		t.Errorf("a partition from nowhere: %d, %q", code, stderr)
+		t.Errorf("partition from an unknown side: %d, %q", code, stderr)
 	}
 }
 
@@ -218,14 +218,14 @@ func clientLives(t *testing.T, b *bench) {
 	}
 	b.sandbox("partition", "client", "use1")
 	if _, _, code := version("use1"); code == 0 {
-		t.Error("a client that is cut off reads")
+		t.Error("a partitioned client can read")
 	}
 	if _, _, code := version("euw1"); code != 0 {
-		t.Error("a client that is cut off from one cluster does not read from the other")
+		t.Error("a client partitioned from one cluster cannot read from the other")
 	}
 	b.sandbox("heal")
 	if _, _, code := version("use1"); code != 0 {
-		t.Error("a healed client does not read")
+		t.Error("a client cannot read after the partition healed")
 	}
 }
 
@@ -274,7 +274,7 @@ func nodeReturns(t *testing.T, b *bench) {
 	before, node := b.address("use1"), b.pod("use1", "store-0", "{.spec.nodeName}")
 	b.sandbox("kill", node)
 	if out := b.sandbox("status", "--output", "json"); !slices.Contains(stopped(t, out), node) {
-		t.Errorf("status does not miss node %s:\n%s", node, out)
+		t.Errorf("status does not report node %s as down:\n%s", node, out)
 	}
 	b.sandbox("start", "use1")
 	b.keeps("use1", before)

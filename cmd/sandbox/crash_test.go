@@ -42,7 +42,7 @@ func everythingIsKilled(t *testing.T, b *bench) {
 	before := b.address("use1")
 	pids := processesOf(t, filepath.Join(b.root, "sandboxes", "it"))
 	if len(pids) < 6 {
-		t.Fatalf("only %d processes are there", len(pids))
+		t.Fatalf("only %d processes are running", len(pids))
 	}
 	for _, pid := range pids {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
@@ -53,7 +53,7 @@ func everythingIsKilled(t *testing.T, b *bench) {
 	b.keeps("use1", before)
 	b.sandbox("up")
 	if left := stopped(t, b.sandbox("status", "--output", "json")); len(left) != 0 {
-		t.Errorf("after up, %v do not run", left)
+		t.Errorf("after up, %v are not running", left)
 	}
 }
 

@@ -54,7 +54,7 @@ func lookAt(t *testing.T, tags ...string) machine {
 		"/proc/sys/vm/overcommit_memory", "cgroup /sys/fs/cgroup/cpu", "file /run", "link lo", "address lo 127.0.0.1/8",
 	} {
 		if _, ok := m[sign]; !ok {
-			t.Fatalf("the machine was not read: %q is missing", sign)
+			t.Fatalf("the host state was not read: %q is missing", sign)
 		}
 	}
 	return m
@@ -184,7 +184,7 @@ func differences(before, after machine, only string) []string {
 func compare(t *testing.T, before, after machine, only string) {
 	t.Helper()
 	for _, difference := range differences(before, after, only) {
-		t.Errorf("the machine was changed: %s", difference)
+		t.Errorf("the host was changed: %s", difference)
 	}
 }
 

@@ -179,13 +179,13 @@ func TestSandbox(t *testing.T) {
 		{"exec carries output and exit codes", execAnswers},
 		{"a restarted pod keeps its node and gets a fresh address", podRestarts},
 		{"a broken image never pulls", imageBreaks},
-		{"a stopped cluster is missed by nobody but its API", clusterStops},
-		{"the player and a control plane heal", everythingHeals},
-		{"a rebuilt cluster is an empty one under the same name", clusterIsRebuilt},
-		{"another sandbox runs beside it", anotherRuns},
+		{"stopping a cluster affects only its API", clusterStops},
+		{"the simulator and a control plane recover", everythingHeals},
+		{"a rebuilt cluster is empty and keeps its name", clusterIsRebuilt},
+		{"another sandbox runs alongside", anotherRuns},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { b.t = t; step.run(t, b) }) {
-			t.Fatal("the rest would be misleading")
+			t.Fatal("the remaining results would be misleading")
 		}
 	}
 	b.t = t
@@ -202,7 +202,7 @@ func databaseStarts(t *testing.T, b *bench) {
 		})
 		if zone := b.pod(cluster, "bank-0", `{.metadata.labels.topology\.kubernetes\.io/zone}`); !strings.HasPrefix(zone, "us-east1-") &&
 			!strings.HasPrefix(zone, "europe-west1-") {
-			t.Errorf("the pod in %s carries the zone %q", cluster, zone)
+			t.Errorf("the pod in %s has zone %q", cluster, zone)
 		}
 		if b.pod(cluster, "bank-0", readyPath) == "True" {
 			t.Errorf("bank-0 in %s is Ready before init", cluster)
@@ -210,7 +210,7 @@ func databaseStarts(t *testing.T, b *bench) {
 	}
 	if mark := b.kubectl("use1", "-n", "kube-system", "get", "configmap", "quorate-sandbox", "-o",
 		"jsonpath={.data.sandbox}/{.data.cluster}"); mark != "it/use1" {
-		t.Errorf("the mark says %q", mark)
+		t.Errorf("the marker is %q", mark)
 	}
 	b.waitFor("endpoints with host names", func() bool {
 		slices := b.kubectl("use1", "get", "endpointslices", "-l", "kubernetes.io/service-name=bank", "-o",
@@ -317,14 +317,14 @@ func imageBreaks(t *testing.T, b *bench) {
 func clusterStops(t *testing.T, b *bench) {
 	b.sandbox("stop", "euw1")
 	if _, _, code := b.try(filepath.Join(b.tools, "kubectl"), b.kubectlArgs("euw1", []string{"get", "nodes"})...); code == 0 {
-		t.Error("a stopped cluster answers")
+		t.Error("a stopped cluster responds")
 	}
 	if live := b.liveNodes(); len(live) != 4 {
 		t.Errorf("with a control plane stopped, %v live", live)
 	}
 	b.sandbox("start", "euw1")
 	b.kubectl("euw1", "delete", "pod", "bank-0")
-	b.waitFor("a new pod to be played", func() bool { return len(b.liveNodes()) == 4 })
+	b.waitFor("a new pod to be simulated", func() bool { return len(b.liveNodes()) == 4 })
 	b.waitReady("euw1", "bank-0")
 }
 
@@ -334,17 +334,17 @@ func clusterIsRebuilt(t *testing.T, b *bench) {
 	b.sandbox("db", "set", "--dead-after", "1s") // half of its nodes are lost, and it has no quorum until these count no more
 	b.sandbox("rebuild", "euw1")
 	if b.kubectl("euw1", identity...) == before {
-		t.Error("it is the same cluster")
+		t.Error("the rebuilt cluster is the same cluster")
 	}
 	if pods := b.kubectl("euw1", "get", "pods,persistentvolumeclaims", "-A", "-o", "name"); pods != "" {
-		t.Errorf("it is not empty: %s", pods)
+		t.Errorf("the rebuilt cluster is not empty: %s", pods)
 	}
 	b.waitReady("use1", "bank-0", "bank-1")
 	b.deploy("euw1")
 	b.waitReady("euw1", "bank-0", "bank-1")
 	b.sandbox("db", "set", "--dead-after", "5m")
 	if out := b.kubectl("euw1", "exec", "bank-0", "--", "hostname"); out != "bank-0\n" { // its API server knows the kubelets
-		t.Errorf("a command in a pod says %q", out)
+		t.Errorf("a command in a pod printed %q", out)
 	}
 }
 
@@ -357,13 +357,13 @@ func everythingHeals(t *testing.T, b *bench) {
 	b.ok("kill", "-9", strings.TrimSpace(string(player)))
 	killed := b.components("it/places/use1", "etcd", "kube-apiserver")
 	if len(killed) != 2 {
-		t.Fatalf("of use1 run %v", killed)
+		t.Fatalf("processes of use1: %v", killed)
 	}
 	for _, process := range killed {
 		b.ok("kill", "-9", strconv.Itoa(process.PID))
 	}
 	if _, _, code := b.try(b.binary, "db", "state", "--name", "it"); code == 0 {
-		t.Error("a killed player answers")
+		t.Error("a killed simulator responds")
 	}
 	if out := b.sandbox("status"); !strings.Contains(out, "broken") {
 		t.Errorf("with two components killed: %s", out)
@@ -394,7 +394,7 @@ func anotherRuns(t *testing.T, b *bench) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		b.waitFor("the other sandbox to begin", func() bool { return len(b.components("other", component)) > 0 })
+		b.waitFor("the other sandbox to start", func() bool { return len(b.components("other", component)) > 0 })
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
@@ -403,7 +403,7 @@ func anotherRuns(t *testing.T, b *bench) {
 			b.ok(b.binary, "down", "--name", "other")
 		}
 		if left := b.components("other", component); component == "etcd" && len(left) > 0 {
-			t.Errorf("what an interrupted up began goes on after down: %v", left)
+			t.Errorf("processes of an interrupted up still run after down: %v", left)
 		}
 	}
 	b.ok(b.binary, "up", "--name", "other")
@@ -434,7 +434,7 @@ func nothingIsLeft(t *testing.T, b *bench) {
 			t.Errorf("a process is left: %s", strings.ReplaceAll(string(data), "\x00", " "))
 		}
 		if err == nil && strings.HasPrefix(string(data), b.binary+"\x00play") {
-			t.Errorf("a player is left: %s", strings.ReplaceAll(string(data), "\x00", " "))
+			t.Errorf("a simulator is left: %s", strings.ReplaceAll(string(data), "\x00", " "))
 		}
 	}
 }

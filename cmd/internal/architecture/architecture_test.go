@@ -47,7 +47,7 @@ func TestImportsPointDown(t *testing.T) {
 		"regions", "regions/kube", "kustomize", "kustomize/build", "dns", "dns/serve", "planner", "planner/rollout", "cmd/internal/cli",
 	} {
 		if !seen[pkg] {
-			t.Errorf("no file of package %s was looked at: the scan is broken, or the house was rebuilt", pkg)
+			t.Errorf("no file of package %s was scanned: the scan is broken, or the packages were reorganised", pkg)
 		}
 	}
 	for _, v := range violations(sources) {
@@ -70,12 +70,12 @@ func TestPurePackagesStayPureInAllTheyImport(t *testing.T) {
 			"k8s.io/client-go", "sigs.k8s.io/kustomize/api", "github.com/miekg/dns", "github.com/spf13/cobra", "github.com/spf13/viper",
 		} {
 			if below(out, p.ImportPath) {
-				t.Errorf("%s is among what %v import, by way of %v", p.ImportPath, pureOnes, importers(listed, p.ImportPath))
+				t.Errorf("%s is a transitive import of %v, via %v", p.ImportPath, pureOnes, importers(listed, p.ImportPath))
 			}
 		}
 	}
 	if len(listed) < 50 {
-		t.Errorf("go list names only %d packages: the check looked at too little", len(listed))
+		t.Errorf("go list returned only %d packages: the check is incomplete", len(listed))
 	}
 }
 

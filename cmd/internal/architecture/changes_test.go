@@ -19,7 +19,7 @@ func changedElsewhere(sources []source) []string {
 	for _, s := range sources {
 		for _, name := range changing() {
 			if slices.Contains(s.words, name) && path.Base(s.file) != "change.go" {
-				found = append(found, fmt.Sprintf("%s uses %s: give app.change a plan, and it does the rest", s.file, name))
+				found = append(found, fmt.Sprintf("%s uses %s: pass a plan to app.change instead", s.file, name))
 			}
 		}
 	}

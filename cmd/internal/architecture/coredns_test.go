@@ -33,7 +33,7 @@ func TestNoOldCoreDNS(t *testing.T) {
 		for _, match := range coreDNSVersion.FindAllSubmatch(data, -1) {
 			found++
 			if version := "v" + string(match[1]); semver.Compare(version, oldestCoreDNS) < 0 {
-				t.Errorf("%s names CoreDNS %s, and %s is the oldest that may run", file, version, oldestCoreDNS)
+				t.Errorf("%s mentions CoreDNS %s, but the oldest supported version is %s", file, version, oldestCoreDNS)
 			}
 		}
 		return err

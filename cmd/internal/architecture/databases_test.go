@@ -48,7 +48,7 @@ func named(sources []source, databases []string) []string {
 		for _, word := range s.words {
 			for _, database := range databases {
 				if strings.Contains(strings.ToLower(word), database) && !mayName(s, word) {
-					found = append(found, fmt.Sprintf("%s: %s names %s: what is known of one database belongs to its profile, %s", s.file,
+					found = append(found, fmt.Sprintf("%s: %s names %s: database-specific code belongs in its profile, %s", s.file,
 						word, database, profilesDir))
 				}
 			}

@@ -94,7 +94,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	all := documents(t)
 	for file := range all {
 		for _, link := range misled(all, file, inRepository) {
-			t.Errorf("%s: nothing is at %s", file, link)
+			t.Errorf("%s: broken link %s", file, link)
 		}
 	}
 	example := map[string]string{
@@ -102,7 +102,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 	got := misled(example, "a.md", func(file string) bool { return example[file] != "" })
 	if !slices.Equal(got, []string{"#no", "b/none.md"}) {
-		t.Errorf("the links that lead nowhere: %v", got)
+		t.Errorf("broken links: %v", got)
 	}
 }
 

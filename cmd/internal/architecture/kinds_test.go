@@ -39,7 +39,7 @@ func comparedKinds(file, body string, kinds []string) []string {
 			made[n.Sel] = made[n] || made[n.Sel]
 		case *ast.Ident:
 			if slices.Contains(kinds, n.Name) && !made[n] {
-				found = append(found, fmt.Sprintf("%s: compares %s: ask the step's traits, as planner/kinds.go has them",
+				found = append(found, fmt.Sprintf("%s: compares %s: use the step's traits, defined in planner/kinds.go",
 					places.Position(n.Pos()), n.Name))
 			}
 		}

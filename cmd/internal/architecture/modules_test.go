@@ -60,13 +60,13 @@ func TestModulesAskForTheSameVersions(t *testing.T) {
 				continue
 			}
 			if common++; other.version != requirement.Version {
-				t.Errorf("%s is %s in %s and %s in %s; where the older one is run: go get %s@%s && go mod tidy", requirement.Path,
-					other.version, other.file, requirement.Version, file, requirement.Path,
+				t.Errorf("%s is %s in %s and %s in %s; in the module with the older version, run: go get %s@%s && go mod tidy",
+					requirement.Path, other.version, other.file, requirement.Version, file, requirement.Path,
 					slices.MaxFunc([]string{other.version, requirement.Version}, semver.Compare))
 			}
 		}
 		if common == 0 && file != together()[0] {
-			t.Errorf("%s has no requirement in common with the others: the files were not read rightly", file)
+			t.Errorf("%s shares no requirement with the other modules: the files were parsed incorrectly", file)
 		}
 	}
 }

@@ -14,12 +14,12 @@ func TestTheProductLeavesHeavyPackagesOut(t *testing.T) {
 			"testing":                               "only tests know that they are tests",
 		} {
 			if below(heavy, p.ImportPath) {
-				t.Errorf("%s is among what quorate is built of, by way of %v: %s", p.ImportPath, importers(listed, p.ImportPath), instead)
+				t.Errorf("%s is linked into quorate via %v: %s", p.ImportPath, importers(listed, p.ImportPath), instead)
 			}
 		}
 	}
 	if len(listed) < 300 {
-		t.Errorf("go list names only %d packages: the check looked at too little", len(listed))
+		t.Errorf("go list returned only %d packages: the check is incomplete", len(listed))
 	}
 }
 
@@ -32,8 +32,7 @@ func TestTheProductCallsNoMethodByItsName(t *testing.T) {
 		}
 		for _, imported := range s.imports {
 			if imported == "text/template" || imported == "html/template" {
-				t.Errorf("%s imports %s, which makes quorate half as large again: manifests are expanded by kustomize, text is written "+
-					"with fmt", s.file, imported)
+				t.Errorf("%s imports %s, which makes the binary 50% larger: use kustomize for manifests and fmt for text", s.file, imported)
 			}
 		}
 	}

@@ -37,7 +37,7 @@ func TestWhatIsCarriedArrivesLaterInOrder(t *testing.T) {
 			}
 		}
 		if _, err := receiver.Read(make([]byte, 1)); err != io.EOF { //nolint:errorlint // a pipe gives it as it is
-			t.Errorf("the end did not arrive: %v", err)
+			t.Errorf("expected EOF: %v", err)
 		}
 	})
 }

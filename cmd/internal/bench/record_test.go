@@ -45,14 +45,14 @@ func TestTheNewestRunTakesThePlaceOfTheOneBefore(t *testing.T) {
 		"| a row     |": 1, "Version v1": 0, "Version v2, 2026-01-02. Machine: 2 cores.": 1, tableEnds: 1, "\n## Methods\n": 1,
 	} {
 		if got := strings.Count(text(), part); got != n {
-			t.Errorf("%q is there %d times, want %d:\n%s", part, got, n, text())
+			t.Errorf("%q appears %d times, want %d:\n%s", part, got, n, text())
 		}
 	}
 	if err := os.WriteFile(file, []byte("# no place for it"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := record(file, table{}, "v3", now); err == nil {
-		t.Error("recorded into a page without a place for it")
+		t.Error("expected an error for a page without a results marker")
 	}
 }
 
@@ -114,7 +114,7 @@ func TestCriticalPath(t *testing.T) {
 		t.Error("a step without a write has a path")
 	}
 	if _, _, err := criticalPath(events, entries, (&podWatch{}).ready); err == nil {
-		t.Error("a pod that nobody saw has a path")
+		t.Error("an unobserved pod has a path")
 	}
 }
 

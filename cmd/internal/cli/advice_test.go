@@ -128,7 +128,7 @@ func TestAdviceOnFilesAndAddresses(t *testing.T) {
 		nextForAddress(listen(syscall.EADDRNOTAVAIL), "--listen"),
 	} {
 		if next[text] || !strings.Contains(text, "/state/x") && !strings.Contains(text, "--listen") {
-			t.Errorf("of no use, or the same as in another situation: %s", text)
+			t.Errorf("advice is unhelpful or duplicates another case: %s", text)
 		}
 		next[text] = true
 	}
@@ -166,7 +166,7 @@ func TestStaleSaysWhatChanged(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 	if !errors.As(error(failure.Advise(stalePlan{"bank.plan", moved}, "x")), new(stalePlan)) {
-		t.Error("advice hides what kind of error it is about")
+		t.Error("the advice hides the error's kind")
 	}
 }
 

@@ -33,8 +33,8 @@ func TestSavedOverridesAreSaidAgain(t *testing.T) {
 		}
 		code, out, said, ran := s.calls("apply DIR/db.plan " + test.applied)
 		if code != test.code || ran != (code == ExitUnsafe) {
-			t.Errorf("saved with %q, applied with %q: exit %d, want %d; asked: %t\n%s%s", test.saved, test.applied, code, test.code, ran,
-				out, said)
+			t.Errorf("saved with %q, applied with %q: exit %d, want %d; queried: %t\n%s%s", test.saved, test.applied, code, test.code,
+				ran, out, said)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestInsiderKnowsThePorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	if config.State != serve.StateFile(options.state) {
-		t.Errorf("the state is kept in %v", config.State)
+		t.Errorf("the state is stored in %v", config.State)
 	}
 	zone := serve.NewZone(serve.Contents{
 		Topology: topology, Ports: config.Ports, Slots: []regions.ReplicaID{replica},
@@ -56,14 +56,14 @@ func TestPodOfAFormerTemplate(t *testing.T) {
 	log := slog.New(slog.NewTextHandler(&logged, nil))
 	former := inClusterOptions{cluster: "a", services: map[string]string{"shop": "shop"}}
 	if err := former.check(topology, log); err != nil {
-		t.Errorf("it does not start: %v", err)
+		t.Errorf("failed to start: %v", err)
 	}
 	if strings.Count(logged.String(), "--service shop-large=") != 2 {
 		t.Errorf("said\n%s", logged.String())
 	}
 	sources := former.sources(topology, map[string]nameservers.Way{"a": nil, "b": nil})
 	if len(sources) != 1 || sources[0].Cluster != "a" || len(sources[0].Services) != 1 {
-		t.Errorf("it watches %+v", sources)
+		t.Errorf("watched sources: %+v", sources)
 	}
 	if _, err := serve.New(t.Context(), serve.Config{Topology: topology, Sources: sources, Now: time.Now}); err != nil {
 		t.Error(err)

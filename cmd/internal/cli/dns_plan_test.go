@@ -18,17 +18,17 @@ func TestTakenOverNamesAreWanted(t *testing.T) {
 	}
 	targets := []sync.Target{{Zone: "example.com", Reverse: []string{"10.in-addr.arpa"}}}
 	if err := checkTakenOver(targets, w, []string{"Bank-0.use1.bank.example.com", "1.0.0.10.in-addr.arpa."}); err != nil {
-		t.Errorf("wanted names: %v", err)
+		t.Errorf("desired names: %v", err)
 	}
 	err := checkTakenOver(targets, w, []string{"bank-0.use1.bank.example.com", "bank-O.use1.bank.example.com", "2.0.0.10.in-addr.arpa"})
 	if exitCode(err) != 10 || !strings.Contains(err.Error(), "--overwrite bank-O.use1.bank.example.com, 2.0.0.10.in-addr.arpa:") {
-		t.Errorf("strange names: %v", err)
+		t.Errorf("unknown names: %v", err)
 	}
 	w.Unread = []string{"euw1"}
 	if err := checkTakenOver(targets, w, []string{"2.0.0.10.in-addr.arpa", "_sql._tcp.europe-west1.bank.example.com"}); err != nil {
-		t.Errorf("names that may be of a cluster that was not read: %v", err)
+		t.Errorf("names that may belong to an unread cluster: %v", err)
 	}
 	if err := checkTakenOver(targets, w, []string{"bank-O.use1.bank.example.com"}); exitCode(err) != 10 {
-		t.Errorf("a replica's name that is none: %v", err)
+		t.Errorf("name of a nonexistent replica: %v", err)
 	}
 }

@@ -131,7 +131,7 @@ func (s *shops) eventually(what string, so func() bool) {
 	s.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !so(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) || len(s.code) > 0 {
-			s.Fatalf("%s: not so; it said\n%s", what, s.said)
+			s.Fatalf("timed out waiting for %s; output:\n%s", what, s.said)
 		}
 	}
 }
@@ -147,22 +147,22 @@ func TestServeFollowsARebuiltCluster(t *testing.T) {
 	t.Parallel()
 	s := standingWhile(t, false, "dns", "serve", "--listen", "127.0.0.1:0")
 	serving := regexp.MustCompile(`shop\.db\.example\.com\. at (\S+)`)
-	s.eventually("it serves", func() bool { return serving.MatchString(s.said.String()) })
+	s.eventually("the server to start", func() bool { return serving.MatchString(s.said.String()) })
 	address := serving.FindStringSubmatch(s.said.String())[1]
 	told := func(cluster string) string {
 		answer, err := query.Client{}.LookupAddresses(t.Context(), address, "shop-0."+cluster+".shop.db.example.com.")
 		return fmt.Sprintf("%s%v%v", answer.Rcode, answer.Addresses, err)
 	}
-	s.eventually("the names of the cluster that is on record", func() bool { return told("par1") == "NOERROR[10.1.0.4]<nil>" })
-	s.eventually("word of the other one", s.tellsOfTheWrongOne)
+	s.eventually("DNS records of the recorded cluster", func() bool { return told("par1") == "NOERROR[10.1.0.4]<nil>" })
+	s.eventually("a warning about the different cluster", s.tellsOfTheWrongOne)
 	if got := told("par2"); got != "SERVFAIL[]<nil>" {
-		t.Fatalf("another cluster's pod is told: %s", got)
+		t.Fatalf("a pod of another cluster is served: %s", got)
 	}
 	record := maps.Clone(s.par1.record)
 	record["rebuilt.json"] = `{"par2": {"uid": "uid-of-another", "former": ["` + rightShop +
 		`"], "by": "run", "at": "2026-03-01T12:00:00Z"}}`
 	s.par1.later.Store(&record)
-	s.eventually("the names of the rebuilt one", func() bool { return told("par2") == "NOERROR[10.2.0.4]<nil>" })
+	s.eventually("DNS records of the rebuilt cluster", func() bool { return told("par2") == "NOERROR[10.2.0.4]<nil>" })
 }
 
 // TestServeRecognisesWhoComesBack: a cluster that was silent when a name server started is watched once it answers and is the
@@ -176,18 +176,18 @@ func TestServeRecognisesWhoComesBack(t *testing.T) {
 		return fmt.Sprintf("%s%v%v", answer.Rcode, answer.Addresses, err)
 	}
 	serving := regexp.MustCompile(`shop\.db\.example\.com\. at (\S+)`)
-	s.eventually("it serves", func() bool { return serving.MatchString(s.said.String()) })
+	s.eventually("the server to start", func() bool { return serving.MatchString(s.said.String()) })
 	address = serving.FindStringSubmatch(s.said.String())[1]
-	s.eventually("the names of the cluster that answers", func() bool { return told("par1") == "NOERROR[10.1.0.4]<nil>" })
+	s.eventually("DNS records of the reachable cluster", func() bool { return told("par1") == "NOERROR[10.1.0.4]<nil>" })
 	s.par2.silent.Store(false)
-	s.eventually("word of the wrong cluster", func() bool {
+	s.eventually("a warning about the wrong cluster", func() bool {
 		if got := told("par2"); got != "SERVFAIL[]<nil>" {
-			t.Fatalf("another cluster's pod is told: %s", got)
+			t.Fatalf("a pod of another cluster is served: %s", got)
 		}
 		return s.tellsOfTheWrongOne()
 	})
 	s.par2.uid.Store(rightShop)
-	s.eventually("the names of the right one", func() bool { return told("par2") == "NOERROR[10.2.0.4]<nil>" })
+	s.eventually("DNS records of the correct cluster", func() bool { return told("par2") == "NOERROR[10.2.0.4]<nil>" })
 }
 
 // TestSyncRecognisesItsHome: a writer whose home cluster is silent writes without the Lease. It uses the Lease once that
@@ -199,13 +199,13 @@ func TestSyncRecognisesItsHome(t *testing.T) {
 	says := func(turn sync.Turn) func() bool {
 		return func() bool { return strings.Contains(s.said.String(), turnText(turn, "par2", "", "", "")) }
 	}
-	s.eventually("word that it writes without the Lease", says(sync.HomeLost))
+	s.eventually("a warning about writing without the Lease", says(sync.HomeLost))
 	s.par2.silent.Store(false)
-	s.eventually("word of the wrong cluster", s.tellsOfTheWrongOne)
+	s.eventually("a warning about the wrong cluster", s.tellsOfTheWrongOne)
 	s.par2.uid.Store(rightShop)
-	s.eventually("a Lease in the right one", func() bool { return s.par2.leases.Load() > 0 })
-	s.eventually("an end of writing without it", says(sync.HomeBack))
+	s.eventually("a Lease in the correct cluster", func() bool { return s.par2.leases.Load() > 0 })
+	s.eventually("a message that the Lease is in use again", says(sync.HomeBack))
 	if n := s.par2.astray.Load(); n > 0 {
-		t.Errorf("another cluster was asked %d times for a Lease", n)
+		t.Errorf("another cluster received %d Lease requests", n)
 	}
 }

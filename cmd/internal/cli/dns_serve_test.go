@@ -73,7 +73,7 @@ func beginsWithoutTheMute(t *testing.T, args []string) {
 	}
 	before, _, _ := strings.Cut(all.String(), begun)
 	if strings.Count(before, "par1") < 2 || !strings.Contains(before, context.DeadlineExceeded.Error()) {
-		t.Errorf("it does not tell whom it waits for, and then that par1 took too long:\n%s", before)
+		t.Errorf("expected a log of the awaited clusters, then a timeout for par1:\n%s", before)
 	}
 }
 

@@ -90,7 +90,7 @@ func TestChainWantsTheRecord(t *testing.T) {
 	t.Parallel()
 	out, told, code := runWithOneSilent(t, "dns", "stub", "--chain", "--dns-address", "use1=192.0.2.1", "--dns-address", "usw1=192.0.2.2")
 	if code != ExitUnreachable || out != "" {
-		t.Errorf("exit %d, with an entry for the cluster that answers:\n%s%s", code, out, told)
+		t.Errorf("exit %d, with an entry for the reachable cluster:\n%s%s", code, out, told)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestWriterMetrics(t *testing.T) {
 	}
 	for _, m := range named {
 		if !strings.Contains(said, "\n# TYPE "+m[1]+" ") {
-			t.Errorf("the page names %s, which is not there", m[1])
+			t.Errorf("the page lists %s, which is not exported", m[1])
 		}
 	}
 }

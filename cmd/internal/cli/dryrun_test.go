@@ -35,9 +35,9 @@ func TestCommandsThatChangeSomethingHaveADryRun(t *testing.T) {
 		delete(reasons, path)
 		switch {
 		case flag == nil && reason == "":
-			t.Errorf("quorate %s has no --dry-run: add it, or say in this test why it changes nothing", path)
+			t.Errorf("quorate %s has no --dry-run: add it, or list the command in this test as read-only", path)
 		case flag != nil && reason != "":
-			t.Errorf("quorate %s has --dry-run, and this test says that %s", path, reason)
+			t.Errorf("quorate %s has --dry-run, but is exempted in this test because %s", path, reason)
 		}
 	}
 	for path := range reasons {

@@ -86,12 +86,12 @@ func TestCompleteAsks(t *testing.T) {
 			want:  discover.Choices{Profile: "cockroachdb", Name: "bank", Zone: "bank.db.internal", Image: "image:1"},
 			asked: []string{"Deployment name [db]: ", "[bank.db.internal]: ", "image for cockroachdb, with a tag or digest: "},
 		},
-		"what is missing": {
+		"missing values": {
 			given: discover.Choices{Profile: "cockroachdb", Name: "bank", Zone: "z.internal"}, typed: "image:1\n",
 			want:  discover.Choices{Profile: "cockroachdb", Name: "bank", Zone: "z.internal", Image: "image:1"},
 			asked: []string{"image for"},
 		},
-		"nothing of generic": {
+		"no prompts for generic": {
 			given: discover.Choices{Profile: "generic", Name: "db"},
 			want:  discover.Choices{Profile: "generic", Name: "db"},
 		},
@@ -114,12 +114,12 @@ func TestCompleteAsks(t *testing.T) {
 			for _, text := range test.asked {
 				_, after, found := bytes.Cut([]byte(rest), []byte(text))
 				if !found {
-					t.Errorf("%q was not asked in %q", text, said.String())
+					t.Errorf("no prompt %q in %q", text, said.String())
 				}
 				rest = string(after)
 			}
 			if len(test.asked) == 0 && said.Len() > 0 {
-				t.Errorf("it asked %q", said.String())
+				t.Errorf("unexpected prompt: %q", said.String())
 			}
 		})
 	}

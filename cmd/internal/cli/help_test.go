@@ -37,7 +37,7 @@ func TestEveryCommandIsExplained(t *testing.T) {
 			}
 		}
 		if strings.HasSuffix(cmd.Short, ".") || strings.Contains(cmd.Short, "\n") {
-			t.Errorf("%s: Short is one line without a full stop, not %q", cmd.CommandPath(), cmd.Short)
+			t.Errorf("%s: Short must be one line without a full stop, got %q", cmd.CommandPath(), cmd.Short)
 		}
 	}
 }
@@ -117,12 +117,12 @@ func TestWrongExamplesAreNoticed(t *testing.T) {
 	} {
 		args, ok := quorateArguments(line)
 		if !ok {
-			t.Errorf("%q is not taken for a call", line)
+			t.Errorf("%q is not recognised as an invocation", line)
 		} else if _, problem := exampleProblem(args); problem == nil {
 			t.Errorf("%q parses", line)
 		}
 	}
 	if _, ok := quorateArguments("kubectl kustomize rendered"); ok {
-		t.Error("a call of kubectl is taken for one of quorate")
+		t.Error("a kubectl invocation is mistaken for quorate")
 	}
 }

@@ -113,7 +113,7 @@ func TestHistory(t *testing.T) {
 			return ""
 		}, now: historyNow, interrupts: &session.Interrupts{}}
 		if got := p.run(t.Context(), append(strings.Fields(line), "--kubeconfig", kubeconfig, "--state-dir", state)); got != code {
-			t.Errorf("%s ends with %d, want %d:\n%s", line, got, code, told.String())
+			t.Errorf("%s exits with %d, want %d:\n%s", line, got, code, told.String())
 		}
 		return printed.String(), told.String()
 	}

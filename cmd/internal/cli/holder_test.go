@@ -26,7 +26,7 @@ func TestHolderNamesTheCommand(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := a.session.Command; got != want {
-				t.Errorf("the lock would name %q", got)
+				t.Errorf("lock holder: %q", got)
 			}
 		})
 	}

@@ -45,7 +45,7 @@ func TestInterruptedWhileAsking(t *testing.T) {
 					t.Errorf("exit %d, want %d\n%s", got, ExitAborted, stderr.String())
 				}
 			case <-time.After(10 * time.Second): // well below the request timeout of 15 s
-				t.Error("the interrupt is swallowed")
+				t.Error("the interrupt was ignored")
 			}
 		})
 	}

@@ -97,11 +97,11 @@ func TestTextOfOthers(t *testing.T) {
 			}
 			for _, text := range want {
 				if !strings.Contains(out.String()+said.String(), text) {
-					t.Errorf("%q is not told:\n%s\n%s", text, out.String(), said.String())
+					t.Errorf("output lacks %q:\n%s\n%s", text, out.String(), said.String())
 				}
 			}
 			if strings.Contains(line, "json") && !says(t, out.Bytes(), hostile) {
-				t.Errorf("the JSON does not say all of it:\n%s", out.String())
+				t.Errorf("the JSON output is incomplete:\n%s", out.String())
 			}
 		})
 	}

@@ -43,7 +43,7 @@ func TestOutputThatIsLost(t *testing.T) {
 				t.Errorf("with a full disk: exit %d, want %d:\n%s", code, want.full, said)
 			}
 			if code, said := run(syscall.EPIPE); code != want.gone || strings.Contains(said, "pipe") {
-				t.Errorf("with a reader that went away: exit %d, want %d:\n%s", code, want.gone, said)
+				t.Errorf("with a closed pipe: exit %d, want %d:\n%s", code, want.gone, said)
 			}
 		})
 	}

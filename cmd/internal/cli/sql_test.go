@@ -117,7 +117,7 @@ func TestClientHasTheTerminal(t *testing.T) {
 	p.WaitFor(t, "", "restored")
 	p.Wait()
 	if ran := strings.Join(api.ran, "\n"); !strings.HasPrefix(ran, "bank-1: cockroach sql --certs-dir=") {
-		t.Errorf("it ran %q", ran)
+		t.Errorf("executed %q", ran)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestClientInAPipe(t *testing.T) {
 		loop := api.calls(t, "cockroachdb", "sql", "--execute", statement)
 		loop.Stdin = strings.NewReader("the next line\nend\n")
 		if result := subprocess.Run(t, loop); result.Stdout != "ready> " {
-			t.Errorf("statement %q read what was meant for others: %q", statement, result.Stdout)
+			t.Errorf("statement %q consumed standard input: %q", statement, result.Stdout)
 		}
 	}
 	etcd := api.calls(t, "etcd", "client")
@@ -160,6 +160,6 @@ func TestClientInOneReplica(t *testing.T) {
 		}
 	}
 	if len(api.ran) != 1 || !strings.HasPrefix(api.ran[0], "bank-2: ") {
-		t.Errorf("it ran %q", api.ran)
+		t.Errorf("executed %q", api.ran)
 	}
 }

@@ -83,7 +83,7 @@ func TestInitOnATerminal(t *testing.T) {
 	again := ty.types(10, "other\n", "init")
 	ty.shows(again, "topology.yaml")
 	if strings.Contains(again, "[db]") || ty.read("topology.yaml") != text {
-		t.Errorf("it asked, or wrote: %s", again)
+		t.Errorf("unexpected prompt or write: %s", again)
 	}
 }
 
@@ -120,16 +120,16 @@ func TestScaleOnATerminal(t *testing.T) {
 		}
 	}
 	if _, err := os.Stat(filepath.Join(ty.dir, "state")); err == nil {
-		t.Error("a run began without approval")
+		t.Error("a run started without approval")
 	}
 	shown := ty.types(ExitError, "yes\n", "scale", "use1=5")
 	if _, after, _ := strings.Cut(shown, "'yes'"); strings.Count(after, "topology.yaml") < 2 {
-		t.Errorf("what becomes of the file is not told when it is written, and again when the run fails:\n%s", shown)
+		t.Errorf("expected a note about the file when it is written and again when the run fails:\n%s", shown)
 	}
 	want := strings.Replace(before, "- name: use1\r\n          context: use1\r\n          replicas: 3",
 		"- name: use1\r\n          context: use1\r\n          replicas: 5", 1)
 	if got := ty.read("topology.yaml"); want == before || got != want {
-		t.Errorf("more or less than the number was changed:\n%s", got)
+		t.Errorf("expected only the replica count to change:\n%s", got)
 	}
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o640 {
 		t.Errorf("the mode is %v, %v", info.Mode(), err)

@@ -95,7 +95,7 @@ func TestVolumes(t *testing.T) {
 		assert.Assert(t, strings.Contains(said, "quorate rbac --mode volumes --cluster par1"), said)
 	}
 	_, said := run(ExitOK, "volumes delete --dry-run data-shop-4")
-	assert.Assert(t, !strings.Contains(said, "--mode volumes"), "a claim that was left goes without rights on volumes: %s", said)
+	assert.Assert(t, !strings.Contains(said, "--mode volumes"), "deleting a leftover PVC must not need PV permissions: %s", said)
 
 	down.Store(true)
 	document, _ = run(ExitUnreachable, "volumes --output json")

@@ -65,10 +65,10 @@ func TestStubRecognises(t *testing.T) {
 		"behind a cache of kubespray": {
 			systemDNS{texts: map[string]string{"coredns": coredns, "nodelocaldns": past}}, stub.Corefile, true, 0,
 		},
-		"behind one that asks it": {
+		"behind a cache that forwards to CoreDNS": {
 			systemDNS{texts: map[string]string{"coredns": coredns, "node-local-dns": through}}, stub.Corefile, false, 1,
 		},
-		"behind one that is not seen": {
+		"behind an undetected cache": {
 			systemDNS{texts: map[string]string{"coredns": coredns}, hidden: "node-local-dns"}, stub.Corefile, false, 1,
 		},
 		"kube-dns behind a cache": {
@@ -77,13 +77,13 @@ func TestStubRecognises(t *testing.T) {
 		"Cloud DNS": {
 			systemDNS{texts: map[string]string{"kube-dns": ""}, platform: kube.DNSPlatform{GKE: true}}, stub.KubeDNS, false, 1,
 		},
-		"Cloud DNS, Google's alone": {
+		"Cloud DNS, Google-managed only": {
 			systemDNS{
 				texts: map[string]string{"kube-dns": ""}, platform: kube.DNSPlatform{GKE: true, Autopilot: true},
 			}, stub.CloudDNS, false, 1,
 		},
-		"OpenShift":                     {systemDNS{texts: map[string]string{"dns-default": ".:5353 {\n}\n"}}, stub.DNSOperator, false, 0},
-		"nothing that could be told by": {systemDNS{hidden: "dns-default"}, "", false, 0},
+		"OpenShift":         {systemDNS{texts: map[string]string{"dns-default": ".:5353 {\n}\n"}}, stub.DNSOperator, false, 0},
+		"nothing to detect": {systemDNS{hidden: "dns-default"}, "", false, 0},
 	} {
 		p := &Part{Part: stub.Part{Cluster: "use1"}, cluster: test.cluster}
 		if err := p.plan(t.Context(), test.cluster, Wish{}, entry); err != nil {
@@ -124,7 +124,7 @@ func TestClusterDNS(t *testing.T) {
 		},
 		"not recognised":         {systemDNS{}, &regions.Topology{}, nil},
 		"not recognised, needed": {systemDNS{}, in("stubDomain"), &preflight.ClusterDNS{}},
-		"Google's, behind a cache": {
+		"Google-managed, behind a cache": {
 			systemDNS{
 				texts: map[string]string{"kube-dns": "", "node-local-dns": coredns}, platform: kube.DNSPlatform{GKE: true},
 			}, &regions.Topology{}, &preflight.ClusterDNS{Program: "kube-dns, behind NodeLocal DNSCache"},
@@ -135,6 +135,6 @@ func TestClusterDNS(t *testing.T) {
 		}
 	}
 	if got := Of(t.Context(), systemDNS{hidden: "coredns"}, &regions.Topology{}); got.Unknown == "" {
-		t.Errorf("without the right: %+v", got)
+		t.Errorf("without permission: %+v", got)
 	}
 }

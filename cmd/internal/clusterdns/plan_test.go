@@ -19,12 +19,12 @@ func TestStubFlavour(t *testing.T) {
 		want    stub.Flavour // empty: it cannot be told
 		missing bool         // the ConfigMap that was named
 	}{
-		{"as the ConfigMap tells", Wish{}, configMaps{coredns: corefile}, stub.Corefile, false},
-		{"as named", Wish{Flavour: stub.EKS}, configMaps{coredns: corefile}, stub.EKS, false},
-		{"nothing to tell by", Wish{}, configMaps{}, "", false},
-		{"a name that is not there", Wish{ConfigMap: "nodelocaldns"}, configMaps{coredns: missing}, "", true},
+		{"detected from the ConfigMap", Wish{}, configMaps{coredns: corefile}, stub.Corefile, false},
+		{"set explicitly", Wish{Flavour: stub.EKS}, configMaps{coredns: corefile}, stub.EKS, false},
+		{"nothing to detect", Wish{}, configMaps{}, "", false},
+		{"unknown name", Wish{ConfigMap: "nodelocaldns"}, configMaps{coredns: missing}, "", true},
 		{
-			"kube-dns may be made",
+			"kube-dns may be created",
 			Wish{ConfigMap: "nodelocaldns", Flavour: stub.KubeDNS},
 			configMaps{coredns: missing},
 			stub.KubeDNS, false,

@@ -21,7 +21,7 @@ func TestStatesAreInTheReference(t *testing.T) {
 		at := strings.Index(table, "`"+string(code)+"`")
 		assert.Assert(t, at >= 0, "the reference does not have %s", code)
 		if !slices.Contains(Codes()[:i], code) {
-			assert.Assert(t, at > last, "%s ranks after what the reference has below it", code)
+			assert.Assert(t, at > last, "the rank of %s does not match its order in the reference", code)
 			last = at
 		}
 	}
@@ -56,12 +56,12 @@ func TestTimeLeft(t *testing.T) {
 		run  Run
 		want time.Duration
 	}{
-		"one is done":          {Run{Done: 1, Total: 9, Ready: ago(1)}, 0},
-		"three are done":       {Run{Done: 3, Total: 9, Ready: ago(1, 5, 9)}, 23 * time.Minute},
-		"the next one is late": {Run{Done: 3, Total: 9, Ready: ago(7, 11, 15)}, 20 * time.Minute},
-		"the next one hangs":   {Run{Done: 3, Total: 9, Ready: ago(13, 17, 21)}, 0},
-		"all are done":         {Run{Done: 9, Total: 9, Ready: ago(1, 5, 9)}, 0},
-		"clocks differ":        {Run{Done: 3, Total: 9, Ready: ago(-1, 5, 9)}, 0},
+		"one is done":       {Run{Done: 1, Total: 9, Ready: ago(1)}, 0},
+		"three are done":    {Run{Done: 3, Total: 9, Ready: ago(1, 5, 9)}, 23 * time.Minute},
+		"next step is late": {Run{Done: 3, Total: 9, Ready: ago(7, 11, 15)}, 20 * time.Minute},
+		"next step hangs":   {Run{Done: 3, Total: 9, Ready: ago(13, 17, 21)}, 0},
+		"all are done":      {Run{Done: 9, Total: 9, Ready: ago(1, 5, 9)}, 0},
+		"clock skew":        {Run{Done: 3, Total: 9, Ready: ago(-1, 5, 9)}, 0},
 	} {
 		got, known := test.run.left(now)
 		assert.Assert(t, got == test.want && known == (test.want > 0), "%s: %s, %v", name, got, known)

@@ -78,6 +78,6 @@ func TestCommandProbe(t *testing.T) {
 func await(t *testing.T, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		assert.Assert(t, time.Now().Before(deadline), "it did not come to that within a minute")
+		assert.Assert(t, time.Now().Before(deadline), "timed out after one minute")
 	}
 }

@@ -71,13 +71,13 @@ func TestRealOutages(t *testing.T) {
 		assert.Assert(t, len(r.samples) > 0)
 		outages := drill.Outages(r.samples)
 		if len(outages) == 0 {
-			assert.Assert(t, r.ended[0].Sub(r.began[1]) <= drill.Unseen(r.samples), "%s: nobody saw it, and somebody should have", r.lasts)
+			assert.Assert(t, r.ended[0].Sub(r.began[1]) <= drill.Unseen(r.samples), "%s: the outage was not detected", r.lasts)
 			continue
 		}
 		o := outages[0]
 		assert.Equal(t, len(outages), 1)
-		assert.Assert(t, !o.After.After(r.began[1]) && !o.Failed.Before(r.began[0]), "it began at %s: %+v", r.began, o)
-		assert.Assert(t, !o.Failing.After(r.ended[1]) && (o.Before.IsZero() || !o.Before.Before(r.ended[0])), "it ended at %s: %+v",
+		assert.Assert(t, !o.After.After(r.began[1]) && !o.Failed.Before(r.began[0]), "outage started at %s: %+v", r.began, o)
+		assert.Assert(t, !o.Failing.After(r.ended[1]) && (o.Before.IsZero() || !o.Before.Before(r.ended[0])), "outage ended at %s: %+v",
 			r.ended, o)
 	}
 }

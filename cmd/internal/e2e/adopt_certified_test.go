@@ -86,7 +86,7 @@ func (a *adopted) movesToItsProfile() {
 	a.expect(0, append(args, "--auto-approve")...)
 	text, err := os.ReadFile(a.file())
 	if err != nil || !strings.Contains(string(text), "profile: cockroachdb\n") {
-		a.t.Errorf("the topology has not the database's own profile (%v):\n%s", err, text)
+		a.t.Errorf("the topology does not use the database's profile (%v):\n%s", err, text)
 	}
 	a.expectEmpty()
 	if now := a.uids(); !maps.Equal(uids, now) {
@@ -104,7 +104,7 @@ func (a *adopted) tellsOfCertificates() {
 	}
 	for _, c := range doc.Certificates {
 		if c.Problem == "" || c.Expires.IsZero() {
-			a.t.Errorf("%s has a certificate for a name that nobody knew: %+v", c.Replica, c)
+			a.t.Errorf("%s has a certificate for an unexpected name: %+v", c.Replica, c)
 		}
 	}
 }

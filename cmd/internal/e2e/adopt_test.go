@@ -254,17 +254,17 @@ func (a *adopted) adopts() {
 	}
 	shown := a.expect(0, args...) // no terminal: nothing is approved
 	if len(a.journals()) > 0 || !strings.Contains(shown.stdout, a.manager) {
-		a.t.Errorf("adopt began a run, or does not show what it takes from %s:\n%s%s", a.manager, shown.stdout, shown.stderr)
+		a.t.Errorf("adopt started a run, or does not show the fields it adopts from %s:\n%s%s", a.manager, shown.stdout, shown.stderr)
 	}
 	a.adoption = args
 	a.expect(0, append(args, "--auto-approve")...)
 	entries := len(a.journals())
 	if r := a.expect(0, append(args, "--auto-approve")...); len(a.journals()) != entries {
-		a.t.Errorf("adopted a second time it has something to do:\n%s", r.stdout)
+		a.t.Errorf("a second adopt is not a no-op:\n%s", r.stdout)
 	}
 	text, err := os.ReadFile(a.file())
 	if err != nil || !strings.Contains(string(text), "profile: "+a.profile+"\n") {
-		a.t.Errorf("the topology has not profile %s (%v):\n%s", a.profile, err, text)
+		a.t.Errorf("the topology does not use profile %s (%v):\n%s", a.profile, err, text)
 	}
 	for _, cluster := range clusterNames {
 		record, err := a.sandbox.clients[cluster].CoreV1().ConfigMaps(a.namespaces[cluster]).Get(a.t.Context(), "quorate-"+a.settings.Name,
@@ -274,7 +274,7 @@ func (a *adopted) adopts() {
 		}
 		if db := record.Data["database.json"]; !strings.Contains(db, `"installed"`) ||
 			strings.Contains(db, `"clusterID"`) != (a.profile == "cockroachdb") {
-			a.t.Errorf("%s: the record says of the database: %s", cluster, db)
+			a.t.Errorf("%s: database in the state ConfigMap: %s", cluster, db)
 		}
 		set, err := a.sandbox.clients[cluster].AppsV1().StatefulSets(a.namespaces[cluster]).Get(a.t.Context(), a.pool, metav1.GetOptions{})
 		if err != nil {
@@ -283,7 +283,7 @@ func (a *adopted) adopts() {
 		if slices.ContainsFunc(set.ManagedFields, func(e metav1.ManagedFieldsEntry) bool {
 			return e.Subresource == "" && e.Manager == a.manager
 		}) {
-			a.t.Errorf("%s: %s owns fields of the StatefulSet still", cluster, a.manager)
+			a.t.Errorf("%s: %s still owns fields of the StatefulSet", cluster, a.manager)
 		}
 	}
 }

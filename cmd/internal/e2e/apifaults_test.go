@@ -52,7 +52,7 @@ func TestFaultsOfAPIServers(t *testing.T) {
 			t.Logf("%d kinds of requests: %q", len(proxy.faulty()), proxy.faulty())
 			for _, kind := range []string{"GET configmaps", "GET pods", "PATCH statefulsets", "PUT leases"} {
 				if !slices.Contains(proxy.faulty(), kind) {
-					t.Errorf("no %s had the fault", kind)
+					t.Errorf("no fault was injected into %s", kind)
 				}
 			}
 		})
@@ -73,5 +73,5 @@ func (b *bank) persists() {
 			b.t.Fatalf("exit %d\n%s%s", r.code, r.stdout, r.stderr)
 		}
 	}
-	b.t.Fatalf("it did not end well in %d attempts", most)
+	b.t.Fatalf("no success in %d attempts", most)
 }

@@ -120,7 +120,7 @@ func noneForgotten(t *testing.T) {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
 		typed := slices.ContainsFunc(typedPages(), func(p typedPage) bool { return p.name == name })
 		if found := len(commands(string(text))); found > 0 && !typed {
-			t.Errorf("%s has %d commands that nobody types: add it to typedPages", name, found)
+			t.Errorf("%s has %d untested commands: add it to typedPages", name, found)
 		}
 	}
 }

@@ -190,7 +190,7 @@ func (b *bank) countsVoters(args ...string) {
 	var line struct{ Plan planner.Plan }
 	b.document(&line, 0, append(args, "--dry-run")...)
 	if len(line.Plan.Promise.Replication) == 0 {
-		b.t.Errorf("quorate %s did not ask the database for its voters", strings.Join(args, " "))
+		b.t.Errorf("quorate %s did not query the database for its voters", strings.Join(args, " "))
 	}
 }
 
@@ -273,7 +273,7 @@ func (b *bank) expectSettled() {
 	for _, c := range b.status(0).Clusters {
 		p := c.Pools[0]
 		if p.Replicas != b.settings.Replicas[c.Name] || len(p.Members) != p.Replicas || p.Hold != "held" {
-			b.t.Errorf("%s: %d replicas, %s; want %d, held", c.Name, p.Replicas, p.Hold, b.settings.Replicas[c.Name])
+			b.t.Errorf("%s: %d replicas, %s; want %d, partition pinned", c.Name, p.Replicas, p.Hold, b.settings.Replicas[c.Name])
 		}
 		for _, m := range p.Members {
 			if !m.Ready || m.State != "right" || !strings.HasSuffix(m.Image, ":"+b.settings.Image) || m.Zone == "" {

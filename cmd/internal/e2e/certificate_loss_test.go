@@ -46,11 +46,11 @@ func TestLostCertificateAuthority(t *testing.T) {
 		b.expect(0, "certs", "check")
 		for _, cluster := range clusterNames {
 			if both := b.trusts(cluster); !both.Includes(former.Trusted) || both.Trusted == former.Trusted {
-				t.Errorf("lost %s: %s does not trust both authorities", name, cluster)
+				t.Errorf("lost %s: %s does not trust both CAs", name, cluster)
 			}
 		}
 		if kept := b.nodeKey("use1") == keys; kept == all {
-			t.Errorf("lost %s: the replicas go on with their certificates: %t", name, kept)
+			t.Errorf("lost %s: the replicas keep their certificates: %t", name, kept)
 		}
 		client := filepath.Join(t.TempDir(), "certs")
 		b.expect(0, "certs", "client", "shop", "--output-dir", client)
@@ -63,7 +63,7 @@ func TestLostCertificateAuthority(t *testing.T) {
 		for _, cluster := range clusterNames {
 			only := b.trusts(cluster)
 			if only.Includes(former.Trusted) {
-				t.Errorf("lost %s: %s trusts the lost authority in the end", name, cluster)
+				t.Errorf("lost %s: %s still trusts the lost CA", name, cluster)
 			}
 			shop := certificates.Held{Trusted: only.Trusted, Chains: map[string]string{"client.shop": string(held)}}
 			if why := shop.Problem(certificates.Wanted{File: "client.shop", User: "shop", Client: true}, nil, time.Now()); why != "" {
@@ -93,7 +93,7 @@ func (b *bank) refusesNewAuthority(code string, more ...string) {
 		name := regions.CAName(b.settings.Name)
 		if _, err := b.sandbox.clients[cluster].CoreV1().Secrets(name).Get(b.t.Context(), name,
 			metav1.GetOptions{}); !apierrors.IsNotFound(err) {
-			b.t.Errorf("%s keeps a certificate authority (%v)", cluster, err)
+			b.t.Errorf("%s stores a CA (%v)", cluster, err)
 		}
 	}
 }

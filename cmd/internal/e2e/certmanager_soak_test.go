@@ -23,7 +23,7 @@ func TestCertManagerMounted(t *testing.T) {
 		} `json:"certificates"`
 	}
 	if b.document(&shown, 0, "status"); shown.Certificates.Warning == "" {
-		t.Error("nothing is said of an authority that renews itself")
+		t.Error("no warning about a CA that renews automatically")
 	}
 
 	secret := regions.IssuedName(b.settings.Name, "node")

@@ -34,7 +34,7 @@ func TestCertManager(t *testing.T) {
 	b.renewsInTurn(mounted, filled)
 	b.renewsInTurn(regions.IssuedName("managed", "client.root"), regions.FilledName("managed", "client.root"))
 	if b.certificateIn("use1", mounted) != before {
-		t.Error("the replicas got a certificate of an authority that nobody trusts yet")
+		t.Error("the replicas got a certificate from a CA that is not trusted yet")
 	}
 	var checked struct {
 		Waiting []struct {
@@ -43,14 +43,14 @@ func TestCertManager(t *testing.T) {
 	}
 	b.document(&checked, 0, "certs", "check")
 	if len(checked.Waiting) != len(clusterNames) {
-		t.Errorf("newer certificates wait in %+v", checked.Waiting)
+		t.Errorf("pending certificates: %+v", checked.Waiting)
 	}
 	b.grant("apply", "rights-renew")
 	operator := *b
 	operator.sandbox, _ = b.sandbox.as(t, "rights-renew")
 	operator.expect(0, "certs", "renew", "--auto-approve")
 	if got := b.certificateIn("use1", mounted); got == before || got != b.certificateIn("use1", filled) {
-		t.Error("the replicas did not get what cert-manager issued")
+		t.Error("the replicas did not get the certificates that cert-manager issued")
 	}
 	b.expectEmpty()
 	b.expect(0, "certs", "check")
@@ -64,7 +64,7 @@ func TestCertManager(t *testing.T) {
 	}
 	b.expect(1, "certs", "check") // a replica that restarted would wait for it
 	if said := b.expect(0, "status").stdout; !strings.Contains(said, mounted+" is missing") {
-		t.Errorf("status does not tell of it:\n%s", said)
+		t.Errorf("status does not report it:\n%s", said)
 	}
 	b.expect(0, "certs", "renew", "--auto-approve")
 	b.expect(0, "certs", "check")
@@ -77,7 +77,7 @@ func TestCertManager(t *testing.T) {
 		}
 		for _, s := range secrets.Items {
 			if s.Name != "ours" {
-				t.Errorf("%s keeps Secret %s", cluster, s.Name)
+				t.Errorf("%s still has Secret %s", cluster, s.Name)
 			}
 		}
 	}
@@ -201,7 +201,7 @@ func (b *bank) startsCertManager() {
 // servesCertManager waits until a cluster knows what cert-manager defines. `kubectl wait` fails where a definition has no conditions yet.
 func (b *bank) servesCertManager(cluster string) {
 	b.t.Helper()
-	eventually(b.t, cluster+" serves what cert-manager defines", func() string {
+	eventually(b.t, cluster+" serves the cert-manager CRDs", func() string {
 		served, err := b.sandbox.clients[cluster].Discovery().ServerResourcesForGroupVersion("cert-manager.io/v1")
 		if err != nil {
 			return err.Error()

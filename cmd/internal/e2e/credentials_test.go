@@ -48,7 +48,7 @@ func (b *bank) seesFromInside(from ...string) {
 	if slices.ContainsFunc(append(failed, doubtful...), func(check string) bool {
 		return strings.HasSuffix(check, "/network") || strings.HasSuffix(check, "/pod-dns")
 	}) {
-		b.t.Errorf("%v: %q failed, and %q is in doubt", from, failed, doubtful)
+		b.t.Errorf("%v: %q failed, and %q is inconclusive", from, failed, doubtful)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestCredentials(t *testing.T) {
 		t.Errorf("%d of 6 credentials issued:\n%s", n, said["issued"].stdout)
 	}
 	if !slices.ContainsFunc(b.journals(), func(e journal.Entry) bool { return e.Kind == string(planner.KindCredentials) }) {
-		t.Error("the journal does not tell of the credentials")
+		t.Error("the journal does not mention the credentials")
 	}
 	for _, token := range append(before, b.tokens()...) {
 		if len(token) < 200 {
@@ -149,7 +149,7 @@ func TestCredentials(t *testing.T) {
 		}
 		for name, r := range said {
 			if shows(r.stdout+r.stderr, token) {
-				t.Errorf("a token shows in what %q said", name)
+				t.Errorf("a token appears in the output of %q", name)
 			}
 		}
 	}

@@ -35,7 +35,7 @@ func (b *bank) until(what string, holds func(context.Context) bool) {
 	for !holds(ctx) {
 		select {
 		case <-ctx.Done():
-			b.t.Fatalf("gave up: %s", what)
+			b.t.Fatalf("timed out: %s", what)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -40,12 +40,12 @@ func TestDestroy(t *testing.T) {
 		assert.Equal(t, len(claims.Items), 2, cluster)
 	}
 	if left := record.unused("use1", printed["use1"].rights()); len(left) > 0 {
-		t.Errorf("printed, and never used:\n  %s", strings.Join(left, "\n  "))
+		t.Errorf("permissions printed but never used:\n  %s", strings.Join(left, "\n  "))
 	}
 	b.apply()
 	b.expectSettled()
 	b.expectEmpty()
-	assert.Equal(t, len(b.sandbox.inits(t, "removed")), inits, "the database was founded anew")
+	assert.Equal(t, len(b.sandbox.inits(t, "removed")), inits, "the database was bootstrapped again")
 
 	b.expect(10, "destroy", "--delete-data", "another", "--auto-approve")
 	b.expect(0, "destroy", "--delete-data", "removed", "--dry-run")
@@ -82,7 +82,7 @@ func (b *bank) killedInErasing() {
 	run := b.start("destroy", "--delete-data", b.settings.Name, "--auto-approve")
 	for _, client := range b.sandbox.clients {
 		for deadline := time.Now().Add(time.Minute); !b.without(client); time.Sleep(10 * time.Millisecond) {
-			assert.Assert(b.t, time.Now().Before(deadline), "the record is still there:\n%s", run.Output())
+			assert.Assert(b.t, time.Now().Before(deadline), "the state ConfigMap still exists:\n%s", run.Output())
 		}
 	}
 	assert.NilError(b.t, run.Signal(syscall.SIGKILL))

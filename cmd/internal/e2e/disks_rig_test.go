@@ -51,7 +51,8 @@ func (b *bank) enlarges(name, size string) {
 	b.t.Helper()
 	cluster, claim, _ := strings.Cut(name, "/")
 	_, err := b.sandbox.clients[cluster].CoreV1().PersistentVolumeClaims(b.settings.Name).Patch(b.t.Context(), claim, types.MergePatchType,
-		fmt.Appendf(nil, `{"spec": {"resources": {"requests": {"storage": %q}}}}`, size), metav1.PatchOptions{FieldManager: "kubectl-patch"})
+		fmt.Appendf(nil, `{"spec": {"resources": {"requests": {"storage": %q}}}}`, size),
+		metav1.PatchOptions{FieldManager: "kubectl-patch"})
 	assert.NilError(b.t, err)
 }
 
@@ -193,5 +194,5 @@ func (b *bank) killedAfter(kind string, status int, args ...string) {
 	run = through.start(args...)
 	close(started)
 	run.Wait()
-	assert.Assert(b.t, killed.Load(), "it ended without %s:\n%s", kind, run.Output())
+	assert.Assert(b.t, killed.Load(), "the run exited without %s:\n%s", kind, run.Output())
 }

@@ -81,7 +81,7 @@ func (b *bank) refusesToGrow() {
 		Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourceRequestsStorage: resource.MustParse("4Gi")}},
 	}, metav1.CreateOptions{})
 	assert.NilError(b.t, err)
-	b.await("the quota's count", func(ctx context.Context) (bool, error) {
+	b.await("the quota's usage", func(ctx context.Context) (bool, error) {
 		quota, err := quotas.Get(ctx, "disks", metav1.GetOptions{})
 		return err == nil && len(quota.Status.Used) > 0, err
 	})
@@ -127,7 +127,7 @@ func (b *bank) takesUpWhatGrewByHand() {
 	for name := range b.claimSizes() {
 		b.enlarges(name, "3Gi")
 	}
-	b.await("nine larger volumes", func(context.Context) (bool, error) { return tally(b.claimSizes())["3Gi of 3Gi"] == 9, nil })
+	b.await("nine expanded volumes", func(context.Context) (bool, error) { return tally(b.claimSizes())["3Gi of 3Gi"] == 9, nil })
 	said := b.quorate("plan").stdout
 	assert.Assert(b.t, strings.Contains(said, "size: 3Gi"), said)
 	b.write(func(s *settings) { s.Storage = "3Gi" })

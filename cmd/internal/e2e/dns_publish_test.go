@@ -26,7 +26,7 @@ func TestNamesInBIND(t *testing.T) {
 	t.Parallel()
 	n := newNamed(t, sandbox(t, "gate-on"), "bind", 4)
 	if r := n.apply(); !strings.Contains(r.stderr, n.primary.Address) {
-		t.Errorf("the run does not say where it writes names:\n%s", r.stderr)
+		t.Errorf("the run does not report where it writes DNS records:\n%s", r.stderr)
 	}
 	n.expectSettled()
 	n.expectEmpty()
@@ -46,7 +46,7 @@ func (n *named) verified() {
 	asked := n.matrix(0)
 	for _, column := range append([]string{"regions", "seeds"}, clusterNames...) {
 		if len(asked.Rows) != 1 || asked.Rows[0].Kind != matrix.FromAuthority || asked.Rows[0].Cells[column].Asked == 0 {
-			n.t.Errorf("BIND alone is to be asked for the names of %s: %+v", column, asked.Rows)
+			n.t.Errorf("expected only BIND to be queried for the records of %s: %+v", column, asked.Rows)
 		}
 	}
 	// The sandbox's containers have no programs: each cluster is asked, and that it cannot tell is a hole.
@@ -56,7 +56,7 @@ func (n *named) verified() {
 			return r.Kind == matrix.FromReplica && strings.Contains(r.From, cluster+" (bind-0)") &&
 				strings.Contains(r.Problem, nameservers.NoLookupTool)
 		}) {
-			n.t.Errorf("asked in %s: %+v", cluster, rows)
+			n.t.Errorf("queried in %s: %+v", cluster, rows)
 		}
 	}
 	gone, service := n.replica("use1", 1), "_grpc._tcp."+n.zone()
@@ -64,12 +64,12 @@ func (n *named) verified() {
 	var wrong []string
 	for _, hole := range n.matrix(1).Holes {
 		if len(hole.Got) > 0 {
-			n.t.Errorf("a name that is gone is answered: %+v", hole)
+			n.t.Errorf("a deleted name still resolves: %+v", hole)
 		}
 		wrong = append(wrong, hole.Name)
 	}
 	if want := []string{gone, service}; !slices.Equal(slices.Sorted(slices.Values(wrong)), slices.Sorted(slices.Values(want))) {
-		n.t.Errorf("wrong are %q, want %q", wrong, want)
+		n.t.Errorf("incorrect records: %q, want %q", wrong, want)
 	}
 }
 
@@ -121,7 +121,7 @@ func (n *named) muted() {
 		n.t.Fatal(err)
 	}
 	if code := run.Wait(); code != 14 {
-		n.t.Errorf("interrupted, it exits %d:\n%s", code, run.Output())
+		n.t.Errorf("exit %d after an interrupt:\n%s", code, run.Output())
 	}
 	n.write(func(s *settings) { s.Publish = publish })
 }
@@ -137,11 +137,11 @@ func (n *named) approved() {
 	before := n.serial()
 	run.Type(n.t, "yes\n")
 	if code := run.Wait(); code != 1 || n.serial() != before {
-		n.t.Errorf("more is to be done by the time of the approval, and it exits %d:\n%s", code, run.Output())
+		n.t.Errorf("exit %d after the plan grew before approval:\n%s", code, run.Output())
 	}
 	run = n.startOnTerminal("yes\n", "dns", "apply")
 	if code := run.Wait(); code != 0 {
-		n.t.Errorf("approved, it exits %d:\n%s", code, run.Output())
+		n.t.Errorf("exit %d after approval:\n%s", code, run.Output())
 	}
 	n.judge(n.truths(), []string{n.primary.Address})
 }
@@ -176,7 +176,7 @@ func (n *named) capped() {
 		}
 	}
 	if n.serial() != before {
-		n.t.Error("something was changed beside what was refused")
+		n.t.Error("a refused apply changed other records")
 	}
 	n.expect(0, "dns", "apply", "--auto-approve", "--allow-deletes")
 	n.judge(n.truths(), []string{n.primary.Address})
@@ -204,7 +204,7 @@ func (n *named) blindOfOne() {
 		changes = append(changes, zone.Changes...)
 	}
 	if doc.Unread["euw1"] == "" || len(changes) != 1 || changes[0].Action != dns.Create || changes[0].Name != n.replica("usw1", 2) {
-		n.t.Errorf("a plan that cannot see euw1:\n%s%s", r.stdout, r.stderr)
+		n.t.Errorf("plan with euw1 unreachable:\n%s%s", r.stdout, r.stderr)
 	}
 	n.expect(17, "dns", "apply", "--auto-approve")
 	n.expect(17, "dns", "verify")
@@ -231,7 +231,7 @@ func (n *named) podsComeBack() {
 	n.waitReachable()
 	n.expectSettled()
 	addresses := []string{both[0].address, both[1].address}
-	eventually(n.t, "the names after pods came back", func() string { return n.differs(n.truths(), addresses...) })
+	eventually(n.t, "DNS records after pods were recreated", func() string { return n.differs(n.truths(), addresses...) })
 	n.judge(n.truths(), addresses)
 }
 
@@ -255,7 +255,7 @@ func (n *named) deleted(cluster string, ordinal int, both []follower) {
 				return
 			}
 		case <-ctx.Done():
-			n.t.Fatalf("%s did not come back", name)
+			n.t.Fatalf("%s was not recreated", name)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestNamesThroughOutages(t *testing.T) {
 	clusters := n.plays()
 	both := n.followers()
 	addresses := []string{both[0].address, both[1].address}
-	eventually(t, "the names at first", func() string { return n.differs(n.truths(), addresses...) })
+	eventually(t, "initial DNS records", func() string { return n.differs(n.truths(), addresses...) })
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	var over atomic.Bool
@@ -79,7 +79,7 @@ func TestNamesThroughOutages(t *testing.T) {
 		p.settles()
 	}
 	want := n.truths()
-	eventually(t, "the names after all events", func() string { return n.differs(want, addresses...) })
+	eventually(t, "DNS records after all events", func() string { return n.differs(want, addresses...) })
 	n.judge(want, addresses)
 	n.goesAway(clusters["use1"], addresses)
 }
@@ -107,7 +107,7 @@ func (n *named) outage(p *played, addresses []string) {
 	p.settles()
 	want := n.truth(p.cluster)
 	stays := func() string { return n.differs(want, addresses...) }
-	eventually(n.t, "the names of "+p.cluster+" before its outage", stays)
+	eventually(n.t, "DNS records of "+p.cluster+" before its outage", stays)
 	n.sandbox.must(n.t, "stop", p.cluster, "--name", n.sandbox.name)
 	if lost := stays(); lost != "" {
 		n.t.Errorf("while %s is stopped: %s", p.cluster, lost)
@@ -138,7 +138,7 @@ func (n *named) goesAway(p *played, addresses []string) {
 	p.write(0)
 	rest := n.truths()[p.cluster+"."+n.zone()]
 	if len(strings.Fields(rest)) != len(p.pods)-1 || slices.Contains(strings.Fields(rest), last) {
-		n.t.Fatalf("the cluster says %q after %s went", rest, last)
+		n.t.Fatalf("the cluster reports %q after %s was removed", rest, last)
 	}
 	eventually(n.t, fmt.Sprintf("%s without %s", p.cluster, last), func() string {
 		return n.differs(map[string]string{p.cluster + "." + n.zone(): rest}, addresses...)

@@ -53,11 +53,11 @@ func (f *figures) report() {
 	}
 	slices.Sort(f.took)
 	at := func(percent int) time.Duration { return f.took[(len(f.took)-1)*percent/100] }
-	line := fmt.Sprintf("%s: %d changes, p50 %s, p99 %s (aim: p50 at most %s)",
-		f.what, len(f.took), at(50).Round(100*time.Microsecond), at(99).Round(100*time.Microsecond), f.aim)
+	line := fmt.Sprintf("%s: %d changes, p50 %s, p99 %s (target: p50 at most %s)", f.what, len(f.took),
+		at(50).Round(100*time.Microsecond), at(99).Round(100*time.Microsecond), f.aim)
 	f.tests.Log(line)
 	if at(50) > looseness*f.aim {
-		f.tests.Errorf("%s: the median is more than %d times the aim", f.what, looseness)
+		f.tests.Errorf("%s: the median is more than %d times the target", f.what, looseness)
 	}
 	path := os.Getenv("QUORATE_FIGURES")
 	if path == "" {
@@ -108,7 +108,7 @@ func (s *seen) at(t *testing.T, version string) (when time.Time) {
 		when = s.times[version]
 		s.mu.Unlock()
 		if time.Now().After(deadline) {
-			t.Errorf("no event told of version %s", version)
+			t.Errorf("no event for version %s", version)
 		}
 		time.Sleep(100 * time.Microsecond)
 	}
@@ -127,7 +127,7 @@ func answered(ctx context.Context, server, name, address string) (time.Time, err
 		}
 		select {
 		case <-ctx.Done():
-			return time.Time{}, fmt.Errorf("%s does not answer %s with %s", server, name, address)
+			return time.Time{}, fmt.Errorf("%s does not resolve %s to %s", server, name, address)
 		case <-tick.C:
 		}
 	}
@@ -156,7 +156,7 @@ func TestNamesFollowFast(t *testing.T) {
 	n := newNamed(t, sandbox(t, "gate-on"), "fast", 6)
 	clusters := n.plays()
 	both := n.followers()
-	eventually(t, "the names at both", func() string { return n.differs(n.truths(), both[0].address, both[1].address) })
+	eventually(t, "DNS records on both servers", func() string { return n.differs(n.truths(), both[0].address, both[1].address) })
 	var group sync.WaitGroup
 	for _, p := range clusters {
 		events := n.watches(p.cluster)
@@ -219,7 +219,7 @@ func TestTwoWriters(t *testing.T) {
 	n.follow("--no-lease")
 	n.follow("--no-lease")
 	right := func() string { return n.differs(n.truths(), n.primary.Address) }
-	eventually(t, "the names", right)
+	eventually(t, "DNS records", right)
 	before := n.serial()
 	const changes = 40 // of each cluster
 	var group sync.WaitGroup
@@ -234,11 +234,11 @@ func TestTwoWriters(t *testing.T) {
 		})
 	}
 	group.Wait()
-	eventually(t, "the names after all changes", right)
+	eventually(t, "DNS records after all changes", right)
 	after := n.serial()
 	// A change concerns a replica, its cluster, its region and at most five seeds: one message each at worst.
 	if moved, most := after-before, uint32(len(clusters)*changes*8); moved > most {
-		t.Errorf("the serial moved by %d, and %d changes call for at most %d", moved, len(clusters)*changes, most)
+		t.Errorf("the serial increased by %d; for %d changes, want at most %d", moved, len(clusters)*changes, most)
 	}
 	t.Logf("the serial moved by %d for %d changes", after-before, len(clusters)*changes)
 	time.Sleep(2 * time.Second) // nothing may happen, and that has no event
@@ -274,7 +274,7 @@ func (n *named) writtenOnce() {
 		}
 	}
 	if len(added) < 12 {
-		n.t.Errorf("BIND's journal tells of %d addresses:\n%s", len(added), out)
+		n.t.Errorf("BIND's journal has %d addresses:\n%s", len(added), out)
 	}
 	for what, times := range added {
 		if times > 1 {

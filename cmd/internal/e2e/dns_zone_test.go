@@ -137,7 +137,7 @@ func eventually(t *testing.T, what string, wrong func() string) {
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("%s: not so within %s:\n%s", what, patience, left)
+			t.Fatalf("%s: timed out after %s:\n%s", what, patience, left)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -153,7 +153,7 @@ func differences(want, got map[string]string) string {
 	}
 	for _, name := range slices.Sorted(maps.Keys(got)) {
 		if _, ok := want[name]; !ok {
-			out = append(out, fmt.Sprintf("%s is %q, and nobody has it", name, got[name]))
+			out = append(out, fmt.Sprintf("%s is %q, want no record", name, got[name]))
 		}
 	}
 	return strings.Join(out, "\n")
@@ -169,10 +169,10 @@ func (n *named) judge(want map[string]string, addresses []string) {
 	}
 	for _, seed := range n.seeds() {
 		if !isReplica(want, n.settings.Name, got[seed]) {
-			n.t.Errorf("%s is %q, of no replica", seed, got[seed])
+			n.t.Errorf("%s is %q, which belongs to no replica", seed, got[seed])
 		}
 		if other, err := told(n.t.Context(), addresses[0], seed); err != nil || other != got[seed] {
-			n.t.Errorf("%s is %q at one name server and %q at the other (%v)", seed, other, got[seed], err)
+			n.t.Errorf("%s is %q on one DNS server and %q on the other (%v)", seed, other, got[seed], err)
 		}
 		delete(got, seed)
 	}
@@ -188,7 +188,7 @@ func (n *named) judge(want map[string]string, addresses []string) {
 		}
 	}
 	if gone := n.differs(map[string]string{n.replica("use1", 6): "", n.replica("euw1", 99): ""}, addresses...); gone != "" {
-		n.t.Errorf("names that nobody has: %s", gone)
+		n.t.Errorf("stale names: %s", gone)
 	}
 }
 

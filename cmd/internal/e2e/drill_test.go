@@ -121,7 +121,7 @@ func TestDrill(t *testing.T) {
 	assert.Equal(t, first.Drill, "region-loss")
 	assert.Equal(t, first.Passed, 1)
 	if left := record.unused("use1", printed["use1"].rights()); variants.All && len(left) > 0 {
-		t.Errorf("printed, and never used:\n  %s", strings.Join(left, "\n  "))
+		t.Errorf("permissions printed but never used:\n  %s", strings.Join(left, "\n  "))
 	}
 	b.expectEmpty()
 }

@@ -21,7 +21,7 @@ func TestEvictionDuringAnUpgrade(t *testing.T) {
 	run.narrates(t, "usw1/evicted-1")
 	b.awaitUp("usw1", "evicted-1", false)
 	if err := b.evict("euw1", "evicted-0"); !apierrors.IsTooManyRequests(err) {
-		t.Errorf("an eviction in euw1 while a replica of usw1 is away: %v", err)
+		t.Errorf("eviction in euw1 while a replica of usw1 is down: %v", err)
 	}
 	if code := run.Wait(); code != 0 {
 		t.Fatalf("exit %d\n%s", code, run.Output())

@@ -23,13 +23,13 @@ func TestBrokenImage(t *testing.T) {
 	r := b.expect(1, "apply", "--auto-approve")
 	for _, want := range []string{"usw1/broken-1", "ImagePull", "use1", "euw1"} {
 		if !strings.Contains(r.stderr, want) {
-			t.Errorf("the account does not say %q:\n%s", want, r.stderr)
+			t.Errorf("the run summary lacks %q:\n%s", want, r.stderr)
 		}
 	}
 	if doc := b.status(0); ready(doc) != 5 || doc.Exposure.Slack != 1 {
-		t.Errorf("%d replicas are ready with slack %d, want 5 with slack 1", ready(doc), doc.Exposure.Slack)
+		t.Errorf("%d replicas are ready with quorum margin %d, want 5 with margin 1", ready(doc), doc.Exposure.Slack)
 	} else if doc.WayOut == nil || !strings.Contains(r.stderr, "`quorate rollback`") {
-		t.Errorf("nobody names the way back, in the status %+v, or in\n%s", doc.WayOut, r.stderr)
+		t.Errorf("no rollback hint in the status %+v or in\n%s", doc.WayOut, r.stderr)
 	}
 	b.write(func(s *settings) { s.Image = "v25.4.1"; s.Timeout = patient })
 	b.apply()
@@ -52,7 +52,7 @@ func TestBackToTheFormerImage(t *testing.T) {
 	b.apply()
 	recorded.Close()
 	if order := recorded.Judge(t, b.journals()[before:]); len(order) != 1 || order[0] != "usw1/former-1" {
-		t.Errorf("replicas %v were restarted, want usw1/former-1 alone", order)
+		t.Errorf("replicas %v were restarted, want only usw1/former-1", order)
 	}
 	b.expectSettled()
 	b.expectEmpty()
@@ -111,7 +111,7 @@ func TestCorrectedInstallation(t *testing.T) {
 	b.write(func(s *settings) { s.Image = "broken"; s.Timeout = "12s" })
 	b.expect(1, "apply", "--auto-approve")
 	if inits := b.sandbox.inits(t, "fixed"); len(inits) != 0 {
-		t.Fatalf("a database that does not run was initialised in %v", inits)
+		t.Fatalf("a database that is not running was initialised in %v", inits)
 	}
 	b.write(func(s *settings) { s.Image = "crash" })
 	b.expect(1, "apply", "--auto-approve")

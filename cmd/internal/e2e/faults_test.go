@@ -133,7 +133,7 @@ func (b *bank) tellsOfTheDead(step string) {
 		}
 	}
 	if dead.Step != taken && dead.Step != step || dead.Done == 0 || dead.Done >= dead.Steps || dead.Journal == "" || dead.Seconds <= 0 {
-		b.t.Errorf("of the run that was killed in step %s, after %s, they know %+v", step, taken, dead)
+		b.t.Errorf("run killed in step %s after %s is recorded as %+v", step, taken, dead)
 	}
 }
 
@@ -148,7 +148,7 @@ func (b *bank) waitReachable() {
 		}
 		select {
 		case <-ctx.Done():
-			b.t.Fatal("the clusters did not come back")
+			b.t.Fatal("the clusters did not become reachable")
 		case <-time.After(500 * time.Millisecond):
 		}
 	}

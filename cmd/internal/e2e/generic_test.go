@@ -156,7 +156,7 @@ func (g *guest) refusesScaleIn() {
 	g.t.Helper()
 	g.write(func(s *settings) { s.Replicas["use1"]-- })
 	if r := g.expect(12, "apply", "--auto-approve"); !strings.Contains(r.stdout, "scale-in") {
-		g.t.Errorf("the refusal is not named:\n%s%s", r.stdout, r.stderr)
+		g.t.Errorf("the refusal is not reported:\n%s%s", r.stdout, r.stderr)
 	}
 	g.write(func(s *settings) { s.Replicas["use1"]++ })
 	g.expectEmpty()

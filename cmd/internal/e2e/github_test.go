@@ -143,7 +143,7 @@ func (p *pipeline) filledIn(value string) string {
 	p.t.Helper()
 	return expression.ReplaceAllStringFunc(value, func(one string) string {
 		text, known := p.expressions[expression.FindStringSubmatch(one)[1]]
-		assert.Assert(p.t, known, "nobody says what %s is", one)
+		assert.Assert(p.t, known, "no value for %s", one)
 		return text
 	})
 }

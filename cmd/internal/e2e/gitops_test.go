@@ -93,7 +93,7 @@ func TestOverlaysAppliedByOthers(t *testing.T) {
 	order := recorded.Judge(t, b.journals()[before:])
 	slices.Sort(order)
 	if len(slices.Compact(order)) != 6 {
-		t.Errorf("updated were %v", order)
+		t.Errorf("updated replicas: %v", order)
 	}
 	b.expectSettled()
 	b.expectEmpty()

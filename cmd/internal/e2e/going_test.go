@@ -26,7 +26,7 @@ func TestDeletedClaims(t *testing.T) {
 	b.apply()
 	b.sandbox.kubectl(t, "", "--context", "use1", "-n", "claims", "delete", "pvc", "--all", "--wait=false")
 	if plan := b.plan(); !plan.Empty() || len(plan.DisksAtRisk) != 2 {
-		t.Errorf("at risk are %v", plan.DisksAtRisk)
+		t.Errorf("volumes at risk: %v", plan.DisksAtRisk)
 	}
 	recorded := podwatch.Record(t, b.sandbox.clients, "claims")
 	b.write(func(s *settings) { s.Image = "v25.4.1" })

@@ -57,7 +57,7 @@ func TestGuideOnAServer(t *testing.T) {
 		}
 	}
 	if taken < 10 {
-		t.Errorf("the server was asked for only %d overlays", taken)
+		t.Errorf("only %d overlays were sent to the server", taken)
 	}
 }
 

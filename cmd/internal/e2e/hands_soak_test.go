@@ -34,7 +34,7 @@ func TestForeignImageDuringAnUpgrade(t *testing.T) {
 		}
 	}
 	if set := b.statefulSet("euw1"); *set.Spec.UpdateStrategy.RollingUpdate.Partition < *set.Spec.Replicas {
-		t.Errorf("euw1 is not held: partition %d", *set.Spec.UpdateStrategy.RollingUpdate.Partition)
+		t.Errorf("the partition of euw1 is not pinned: %d", *set.Spec.UpdateStrategy.RollingUpdate.Partition)
 	}
 	b.expect(12, "apply", "--auto-approve")
 	b.expect(0, "apply", "--auto-approve", "--force-manager", "kubectl-set")

@@ -28,7 +28,7 @@ func TestOtherHands(t *testing.T) {
 	through.sandbox = counted.sandbox
 	through.expect(0, "plan", "--read-only")
 	if verbs := counted.verbs(); !slices.Equal(verbs, []string{"GET"}) {
-		t.Errorf("before the installation a plan that only reads sent %v", verbs)
+		t.Errorf("before the installation, a read-only plan sent %v", verbs)
 	}
 	file := filepath.Join(b.dir, "offline.plan")
 	b.expect(0, "plan", "--offline", "-o", file)
@@ -71,11 +71,11 @@ func (b *bank) setsImage() {
 		`"somebody"`,
 	} {
 		if !strings.Contains(stale.stderr, fact) {
-			b.t.Errorf("of what moved %s is not named:\n%s", fact, stale.stderr)
+			b.t.Errorf("the list of changes lacks %s:\n%s", fact, stale.stderr)
 		}
 	}
 	if len(b.journals()) != entries {
-		b.t.Error("a run began")
+		b.t.Error("a run started")
 	}
 	refused := b.expect(12, "apply", "--auto-approve", "--force-manager", "somebody-else")
 	if !strings.Contains(refused.stdout, "quorate apply --force-manager somebody`") {
@@ -124,7 +124,7 @@ func (b *bank) scales() {
 		return entry.Manager == "quorate-rollout" && strings.Contains(string(entry.FieldsV1.GetRawBytes()), "f:replicas")
 	})
 	if !owned {
-		b.t.Error("after the edit nobody of ours owns replicas")
+		b.t.Error("after the edit, no quorate field manager owns replicas")
 	}
 	b.expectEmpty()
 }
@@ -159,7 +159,7 @@ func (b *bank) releases() {
 	b.waitsUntilAvailable(set)
 	b.expect(0, "release", "--undo", "use1", "--auto-approve")
 	if set := b.statefulSet("use1"); *set.Spec.Replicas != 3 || partition(set) != 3 || b.hold("use1") != "held" {
-		b.t.Errorf("after a taking back: %d replicas, partition %d", *set.Spec.Replicas, partition(set))
+		b.t.Errorf("after undoing the release: %d replicas, partition %d", *set.Spec.Replicas, partition(set))
 	}
 	b.expectEmpty()
 }
@@ -208,14 +208,14 @@ func (b *bank) readsOnly(counted *requestCount, through *bank) {
 	}
 	decode(through.expect(0, "plan", "--read-only", "--output", "json").stdout, &read)
 	if verbs := counted.verbs(); !slices.Equal(verbs, []string{"GET"}) {
-		b.t.Errorf("a plan that only reads sent %v", verbs)
+		b.t.Errorf("a read-only plan sent %v", verbs)
 	}
 	decode(through.expect(0, "plan", "--output", "json").stdout, &full)
 	if verbs := counted.verbs(); !slices.Equal(verbs, []string{"GET", "PATCH", "POST", "may I"}) {
-		b.t.Errorf("a plan with dry runs sent %v: the count is worth nothing", verbs)
+		b.t.Errorf("a plan with dry runs sent %v: the request count is unreliable", verbs)
 	}
 	if a, c := asJSON(b.t, full.Summary), asJSON(b.t, read.Summary); a != c || !read.ReadOnly || full.ReadOnly {
-		b.t.Errorf("with dry runs %s, by reading %s", a, c)
+		b.t.Errorf("with dry runs %s, read-only %s", a, c)
 	}
 	b.write(func(s *settings) { s.Image = image })
 	through.expect(0, "plan", "--read-only", "--detailed-exitcode")

@@ -54,7 +54,7 @@ func (in *insider) mount() {
 	in.t.Helper()
 	known := in.credentialsOf("usw1", in.name).Data[regions.CredentialsState]
 	if len(known) == 0 {
-		in.t.Fatalf("the Secret holds nothing of what was known:\n%s", in.process.Output())
+		in.t.Fatalf("the Secret holds no cached state:\n%s", in.process.Output())
 	}
 	if err := os.WriteFile(filepath.Join(in.credentials, regions.CredentialsState), known, 0o600); err != nil {
 		in.t.Fatal(err)

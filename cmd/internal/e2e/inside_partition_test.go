@@ -38,9 +38,9 @@ func TestNameServerInPartition(t *testing.T) {
 	began = time.Now()
 	in.answers("apart-1.use1", "NOERROR [10.245.0.8]")
 	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("after the network was whole again it took %v", took)
+		t.Errorf("recovery took %v after the partition healed", took)
 	} else {
-		t.Logf("after the network was whole again it took %v", took)
+		t.Logf("recovery took %v after the partition healed", took)
 	}
 }
 

@@ -148,7 +148,7 @@ func (in *insider) applyNameServer(cluster string) {
 		delete(o.Live, "metadata") // its resourceVersion and the like
 		delete(o.After, "metadata")
 		if len(o.Conflicts)+len(o.Shared) > 0 || o.Rejected != "" || !reflect.DeepEqual(o.Live, o.After) {
-			in.t.Errorf("%s: what was applied would be applied again: %+v", cluster, o)
+			in.t.Errorf("%s: an applied object would be applied again: %+v", cluster, o)
 		}
 	}
 }
@@ -276,7 +276,7 @@ func (in *insider) answers(name, want string) {
 		}
 		pause(ctx)
 	}
-	in.t.Fatalf("%s is answered %s, want %s", name, got, want)
+	in.t.Fatalf("%s resolves to %s, want %s", name, got, want)
 }
 
 // readyAfter waits until the probe gives the answer.
@@ -291,7 +291,7 @@ func (in *insider) readyAfter(want string) {
 		}
 		pause(ctx)
 	}
-	in.t.Fatalf("/readyz answers %q, want %q", got, want)
+	in.t.Fatalf("/readyz returns %q, want %q", got, want)
 }
 
 func (in *insider) probe(ctx context.Context) string {

@@ -93,5 +93,5 @@ func (b *bank) expectOnlyDisks(cluster string, kept int) {
 	assert.Assert(b.t, len(left) == kept && !slices.ContainsFunc(left, other), left)
 	ca := regions.CAName(b.settings.Name)
 	_, err := b.sandbox.clients[cluster].CoreV1().Secrets(ca).Get(b.t.Context(), ca, metav1.GetOptions{})
-	assert.Assert(b.t, apierrors.IsNotFound(err), "the key of the authority: %v", err)
+	assert.Assert(b.t, apierrors.IsNotFound(err), "the CA key: %v", err)
 }

@@ -23,7 +23,7 @@ var shared = &world{started: map[string]*sandboxHandle{}}
 func TestMain(m *testing.M) {
 	shared.sandbox = os.Getenv("QUORATE_SANDBOX")
 	if shared.sandbox == "" {
-		fmt.Println("skipped: the end-to-end tests need QUORATE_SANDBOX, the sandbox binary; `make test` builds and names it")
+		fmt.Println("skipped: the end-to-end tests need QUORATE_SANDBOX, the sandbox binary; `make test` builds and sets it")
 		os.Exit(0)
 	}
 	os.Exit(run(m))
@@ -49,7 +49,7 @@ func run(m *testing.M) int {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, place := range append(arguments(), shared.leaks(ctx)...) {
-		fmt.Println("--- FAIL: a private key is where none belongs: " + place)
+		fmt.Println("--- FAIL: a private key leaked: " + place)
 		code = 1
 	}
 	return code

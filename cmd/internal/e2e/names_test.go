@@ -28,7 +28,7 @@ func TestStandingNameServer(t *testing.T) {
 	address := server.Find(t, regexp.MustCompile(`standing\.db\.example\.com\. at (\S+) `))
 	b.write(func(s *settings) { s.Authorities = fmt.Sprintf("[%q]", address) })
 	if r := b.apply(); !strings.Contains(r.stderr, address) {
-		t.Errorf("the run does not say whom it asks:\n%s", r.stderr)
+		t.Errorf("the run does not report which DNS server it queries:\n%s", r.stderr)
 	}
 	b.expectSettled()
 	b.followsPod(address)
@@ -36,20 +36,20 @@ func TestStandingNameServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code := server.Wait(); code != 0 {
-		t.Errorf("dns serve ends with %d after an interrupt:\n%s", code, server.Output())
+		t.Errorf("dns serve exits with %d after an interrupt:\n%s", code, server.Output())
 	}
 	for _, cluster := range clusterNames {
 		if left := record.unused(cluster, printed[cluster].rights()); len(left) > 0 {
-			t.Errorf("%s: printed, and never used:\n  %s", cluster, strings.Join(left, "\n  "))
+			t.Errorf("%s: permissions printed but never used:\n  %s", cluster, strings.Join(left, "\n  "))
 		}
 	}
 	b.write(func(s *settings) { s.Image = "v25.4.1"; s.Timeout = "6s" })
 	r := b.expect(1, "apply", "--auto-approve")
 	if !strings.Contains(r.stderr, address) {
-		t.Errorf("the account does not name the silent authority:\n%s", r.stderr)
+		t.Errorf("the run summary does not name the unreachable DNS server:\n%s", r.stderr)
 	}
 	if doc := b.status(0); ready(doc) != 6 {
-		t.Errorf("%d replicas are ready, want 6: with no name server at most one replica moves, and it comes back", ready(doc))
+		t.Errorf("%d replicas are ready, want 6: without a DNS server at most one replica restarts, and it recovers", ready(doc))
 	}
 }
 
@@ -71,7 +71,7 @@ func (b *bank) followsPod(address string) {
 		}
 		select {
 		case <-ctx.Done():
-			b.t.Fatalf("%s still answers %s", name, before)
+			b.t.Fatalf("%s still resolves to %s", name, before)
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -99,7 +99,7 @@ func TestApproval(t *testing.T) {
 		t.Fatalf("exit %d after a no, want 14\n%s", code, no.Output())
 	}
 	if len(b.journals()) != 0 {
-		t.Error("a run began without approval")
+		t.Error("a run started without approval")
 	}
 	stopped := b.startOnTerminal("yes\n", "apply")
 	stopped.WaitFor(t, ".jsonl", "us-east1")
@@ -115,7 +115,7 @@ func TestApproval(t *testing.T) {
 	}
 	for _, want := range []string{"\x1b[3", "us-east1", "✓ "} {
 		if !strings.Contains(yes.Output(), want) {
-			t.Errorf("a terminal does not get %q:\n%s", want, yes.Output())
+			t.Errorf("terminal output lacks %q:\n%s", want, yes.Output())
 		}
 	}
 	restored(t, yes.Output())
@@ -126,6 +126,6 @@ func TestApproval(t *testing.T) {
 func restored(t *testing.T, output string) {
 	t.Helper()
 	if shown, hidden := strings.LastIndex(output, "\x1b[?25h"), strings.LastIndex(output, "\x1b[?25l"); shown < hidden || hidden < 0 {
-		t.Errorf("the terminal was not given back: %q", output)
+		t.Errorf("the terminal was not restored: %q", output)
 	}
 }

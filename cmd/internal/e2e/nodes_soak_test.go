@@ -39,7 +39,7 @@ func TestUpgradeOfACordonedZone(t *testing.T) {
 	run := operator.start("apply", "--auto-approve")
 	run.narrates(t, "waiting for "+awaited)
 	if now := b.pod("cordoned-1"); now.UID != before.UID || now.DeletionTimestamp != nil {
-		t.Error("it was taken down while no node could take it back")
+		t.Error("the pod was deleted while no node could schedule it")
 	}
 	b.cordon(zone, false)
 	if code := run.Wait(); code != 0 {
@@ -50,7 +50,7 @@ func TestUpgradeOfACordonedZone(t *testing.T) {
 	recorded.Close()
 	recorded.Judge(t, b.journals())
 	if !record.made("use1", "get", "persistentvolumes") {
-		t.Error("nobody looked for the nodes that reach the replica's disk")
+		t.Error("the nodes that can attach the replica's volume were not checked")
 	}
 }
 

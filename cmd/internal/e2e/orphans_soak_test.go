@@ -26,7 +26,7 @@ func TestPodsRestoredBeforeTheirSet(t *testing.T) {
 	saved, err := pods.List(t.Context(), metav1.ListOptions{})
 	assert.NilError(t, err)
 	b.deletesSet("use1", metav1.DeletePropagationBackground)
-	b.until("the pods are gone with their set", func(ctx context.Context) bool {
+	b.until("the pods are deleted with their StatefulSet", func(ctx context.Context) bool {
 		left, err := pods.List(ctx, metav1.ListOptions{})
 		return err == nil && len(left.Items) == 0
 	})
@@ -62,7 +62,7 @@ func TestLostLabel(t *testing.T) {
 	}
 	before := b.statefulSet("use1").Spec.Selector.MatchLabels["app.kubernetes.io/name"]
 	label("old")
-	b.until("its StatefulSet has let go of it", func(ctx context.Context) bool {
+	b.until("its StatefulSet has released the pod", func(ctx context.Context) bool {
 		pod, err := b.sandbox.clients["use1"].CoreV1().Pods("unlabelled").Get(ctx, "unlabelled-1", metav1.GetOptions{})
 		return err == nil && len(pod.OwnerReferences) == 0
 	})
@@ -84,7 +84,7 @@ func TestSetDeletedWithItsPods(t *testing.T) {
 	b.write(func(s *settings) { s.Replicas = each(3) })
 	b.apply()
 	b.deletesSet("use1", metav1.DeletePropagationBackground)
-	b.until("the pods are gone with their set", func(ctx context.Context) bool {
+	b.until("the pods are deleted with their StatefulSet", func(ctx context.Context) bool {
 		left, err := b.sandbox.clients["use1"].CoreV1().Pods("cascaded").List(ctx, metav1.ListOptions{})
 		return err == nil && len(left.Items) == 0
 	})

@@ -30,11 +30,11 @@ func TestPerZone(t *testing.T) {
 	}
 	refusals := b.planned(12).Refusals
 	if len(refusals) == 0 {
-		t.Fatal("the plan ends as refused, without a refusal")
+		t.Fatal("the plan exits as refused, but lists no refusal")
 	}
 	for _, r := range refusals {
 		if r.Code != why || !strings.Contains(r.Hint, "statefulSetPerZone") {
-			t.Errorf("refused with %+v, want %s and what to do", r, why)
+			t.Errorf("refused with %+v, want %s and a hint", r, why)
 		}
 	}
 	b.expect(12, "apply", "--auto-approve")
@@ -60,7 +60,7 @@ func TestPerZone(t *testing.T) {
 	b.write(func(s *settings) { s.Replicas["use1"] = 4 })
 	if plan := b.plan(); len(plan.Objects) > 0 || len(plan.DNS.Changes) != 1 ||
 		plan.DNS.Changes[0].Name != "zoned-us-east1-a-1.use1.zoned.db.example.com." {
-		t.Errorf("one replica more changes %v and the names %v", plan.Objects, plan.DNS.Changes)
+		t.Errorf("adding one replica changes %v and the DNS records %v", plan.Objects, plan.DNS.Changes)
 	}
 	b.apply()
 	b.expectZoned("v25.4.1", "euw1/europe-west1-a europe-west1-b", "use1/us-east1-a us-east1-a us-east1-b us-east1-c", "usw1/us-west1-a")
@@ -68,7 +68,7 @@ func TestPerZone(t *testing.T) {
 
 	b.write(locality("none"))
 	if r := b.expect(12, "plan"); !strings.Contains(r.stdout, "locality.zone") || !strings.Contains(r.stdout, "statefulSetPerZone") {
-		t.Errorf("going back is not refused with why:\n%s%s", r.stdout, r.stderr)
+		t.Errorf("reverting is not refused with a reason:\n%s%s", r.stdout, r.stderr)
 	}
 }
 
@@ -95,7 +95,7 @@ func (b *bank) expectZoned(image string, clusters ...string) {
 		budget, err := b.sandbox.clients[c.Name].PolicyV1().PodDisruptionBudgets(b.settings.Name).Get(b.t.Context(), b.settings.Name,
 			metav1.GetOptions{})
 		if err != nil || int(budget.Status.ExpectedPods) != len(zones) {
-			b.t.Errorf("%s: the budget covers %d of %d pods, %v", c.Name, budget.Status.ExpectedPods, len(zones), err)
+			b.t.Errorf("%s: the PodDisruptionBudget covers %d of %d pods, %v", c.Name, budget.Status.ExpectedPods, len(zones), err)
 		}
 	}
 	if slices.Sort(got); !slices.Equal(got, clusters) {

@@ -35,7 +35,7 @@ func TestPipeline(t *testing.T) {
 		p.merges(unknown)
 		code, said = p.runs("apply")
 		_, err := os.Stat(filepath.Join(p.temp, "bank/bank.plan"))
-		assert.Assert(t, code != 0 && errors.Is(err, fs.ErrNotExist), "%q: a plan was taken (%v)\n%s", unknown, err, said)
+		assert.Assert(t, code != 0 && errors.Is(err, fs.ErrNotExist), "%q: a plan was accepted (%v)\n%s", unknown, err, said)
 	}
 	p.merges("reviewed")
 	code, said = p.runs("apply")
@@ -143,11 +143,11 @@ func (b *bank) planner() (kubeconfig string) {
 			if r.Code != 0 && strings.Contains(r.Stderr, "only dry runs are allowed") {
 				break
 			}
-			assert.Assert(b.t, time.Now().Before(deadline), "%s: the planner may write: %s%s", cluster, r.Stdout, r.Stderr)
+			assert.Assert(b.t, time.Now().Before(deadline), "%s: the planner has write access: %s%s", cluster, r.Stdout, r.Stderr)
 		}
 		asked := subprocess.Run(b.t, exec.CommandContext(b.t.Context(), kubectlPath(b.t), "--kubeconfig", planner.kubeconfig, "--context",
 			cluster, "auth", "can-i", "--list", "-n", b.settings.Name))
-		assert.Equal(b.t, asked.Code, 0, "%s: the planner may not ask for its rights: %s", cluster, asked.Stderr)
+		assert.Equal(b.t, asked.Code, 0, "%s: the planner cannot review its permissions: %s", cluster, asked.Stderr)
 	}
 	return planner.kubeconfig
 }

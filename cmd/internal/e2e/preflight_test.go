@@ -48,7 +48,7 @@ func TestPreflight(t *testing.T) {
 	b.write(func(s *settings) { s.Replicas = each(3) })
 	failed, doubtful := b.preflight(0)
 	if len(failed)+len(doubtful) > 0 {
-		t.Errorf("in a sandbox where everything is there %q failed and %q is in doubt", failed, doubtful)
+		t.Errorf("in a complete sandbox, %q failed and %q is inconclusive", failed, doubtful)
 	}
 	written, err := os.ReadFile(b.file())
 	if err != nil {
@@ -79,7 +79,7 @@ func TestPreflight(t *testing.T) {
 	}
 	if r := b.expect(12, "apply", "--auto-approve"); !strings.Contains(r.stderr, "ResourceQuota small") ||
 		!strings.Contains(r.stderr, "250m") || !strings.Contains(r.stderr, "--skip-preflight") {
-		t.Errorf("an installation that the clusters cannot carry is not refused with why:\n%s", r.stderr)
+		t.Errorf("an installation that does not fit the clusters is not refused with a reason:\n%s", r.stderr)
 	}
 	if sets, err := b.sandbox.clients["use1"].AppsV1().StatefulSets("preflight").List(t.Context(), metav1.ListOptions{}); err != nil ||
 		len(sets.Items) > 0 {
@@ -105,7 +105,7 @@ func (b *bank) probeEnds() {
 		failed, _ := as.preflight(12, "--mode", "preflight", "--probe-image", "quorate.test/quorate:broken", "--probe-timeout", "1s")
 		for _, cluster := range clusterNames {
 			if !slices.Contains(failed, cluster+"/network") {
-				b.t.Errorf("%s: that the network of %s was not looked at is not said: %q", user, cluster, failed)
+				b.t.Errorf("%s: the skipped network check of %s is not reported: %q", user, cluster, failed)
 			}
 		}
 		b.noProbes()
@@ -147,7 +147,7 @@ func (b *bank) probes(ctx context.Context) (names []string, err error) {
 func (b *bank) noProbes() {
 	b.t.Helper()
 	if left, err := b.probes(b.t.Context()); err != nil || len(left) > 0 {
-		b.t.Errorf("of the probe there is still: %q, %v", left, err)
+		b.t.Errorf("leftover probe objects: %q, %v", left, err)
 	}
 }
 
@@ -160,7 +160,7 @@ func (b *bank) waitForProbes() {
 		return len(there) == 2*len(clusterNames), err
 	})
 	if err != nil {
-		b.t.Fatalf("waiting for the pods of the probe: %v; there is %q", err, there)
+		b.t.Fatalf("waiting for the probe pods: %v; found %q", err, there)
 	}
 }
 
@@ -183,21 +183,21 @@ func (b *bank) preflightWithout(good []byte) {
 	looker.sandbox, record = b.sandbox.as(b.t, "preflight-looks")
 	reader.sandbox, _ = b.sandbox.as(b.t, "preflight-reads")
 	if failed, _ := looker.preflight(12, "--mode", "preflight"); !slices.Equal(failed, []string{"use1/quota"}) {
-		b.t.Errorf("with the rights of preflight failed: %q, want the quota alone", failed)
+		b.t.Errorf("failed with preflight permissions: %q, want only the quota", failed)
 	}
 	for _, cluster := range clusterNames {
 		if left := record.unused(cluster, printed[cluster].rights()); len(left) > 0 || len(record.writes()) > 0 {
-			b.t.Errorf("%s: printed, and never used: %q; wrote: %q", cluster, left, record.writes())
+			b.t.Errorf("%s: permissions printed but never used: %q; writes: %q", cluster, left, record.writes())
 		}
 	}
 	failed, doubtful := reader.preflight(12)
 	for _, cluster := range clusterNames {
 		if !slices.Contains(failed, cluster+"/rights") {
-			b.t.Errorf("%s: that rights are missing was not found: %q", cluster, failed)
+			b.t.Errorf("%s: missing permissions were not detected: %q", cluster, failed)
 		}
 		for _, check := range []string{"storage-class", "capacity", "quota", "limit-range"} {
 			if !slices.Contains(doubtful, cluster+"/"+check) {
-				b.t.Errorf("%s: %s could not be looked at, and that is not said: %q", cluster, check, doubtful)
+				b.t.Errorf("%s: the skipped check %s is not reported: %q", cluster, check, doubtful)
 			}
 		}
 	}

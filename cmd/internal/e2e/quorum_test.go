@@ -46,7 +46,7 @@ func TestDatabaseWithoutAQuorum(t *testing.T) {
 		b.expectEmpty()
 	}
 	if now := b.podsIn("use1"); !maps.Equal(now, left) {
-		t.Errorf("replicas that were left have been replaced: %v, then %v", left, now)
+		t.Errorf("surviving replicas were replaced: %v, then %v", left, now)
 	}
 }
 
@@ -80,7 +80,7 @@ func (b *bank) deletesSets(clusters ...string) {
 	for _, cluster := range clusters {
 		for len(b.podsIn(cluster)) > 0 {
 			if ctx.Err() != nil {
-				b.t.Fatalf("the pods of %s do not end", cluster)
+				b.t.Fatalf("the pods of %s do not terminate", cluster)
 			}
 			time.Sleep(200 * time.Millisecond)
 		}

@@ -26,7 +26,7 @@ func TestRefusals(t *testing.T) {
 		"another zone":      {"zone: refused.db.example.com", "zone: other.db.example.com", "zone-changed"},
 		"another namespace": {"spec:\n", "spec:\n  namespace: elsewhere\n", "dropped-namespace"},
 		"a renamed cluster": {"{name: euw1, replicas", "{name: euw9, context: euw1, replicas", "dropped-cluster"},
-		"a context of another one": {
+		"context of another cluster": {
 			"{name: euw1, replicas", "{name: euw1, context: use1, namespace: stray, replicas", "context-in-two-regions",
 		},
 		"contexts swapped": {
@@ -34,7 +34,7 @@ func TestRefusals(t *testing.T) {
 			"{name: use1, context: usw1, replicas: 2, zones: [us-east1-a, us-east1-b, us-east1-c]}]\n    - name: us-west1\n      " +
 				"clusters: [{name: usw1, context: use1,", "wrong-cluster",
 		},
-		"a promise not kept": {"voters: 5}", "voters: 5, whileUpdating: region}", "update-promise-not-kept"},
+		"survival goal not met": {"voters: 5}", "voters: 5, whileUpdating: region}", "update-promise-not-kept"},
 	} {
 		text := strings.Replace(string(written), edit.old, edit.new, 1)
 		if text == string(written) {
@@ -48,7 +48,7 @@ func TestRefusals(t *testing.T) {
 			want = 10 // the topology alone shows it
 		}
 		if r := b.expect(want, "plan"); !strings.Contains(r.stdout+r.stderr, edit.code) {
-			t.Errorf("%s: the refusal %s is not named:\n%s%s", name, edit.code, r.stdout, r.stderr)
+			t.Errorf("%s: refusal %s is not reported:\n%s%s", name, edit.code, r.stdout, r.stderr)
 		}
 		b.expect(want, "apply", "--auto-approve")
 	}

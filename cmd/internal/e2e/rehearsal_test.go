@@ -54,7 +54,7 @@ func (b *bank) applyAsRehearsed(from string) {
 	rehearsed := readCourse(b.t, b.expect(0, args...).stdout)
 	applied := readCourse(b.t, b.expect(0, "apply", "--auto-approve", "--output", "json").stdout)
 	if len(applied.Steps) == 0 || applied.End == nil {
-		b.t.Fatalf("the run told of no steps, or of no replicas: %+v", applied)
+		b.t.Fatalf("the run reported no steps or no replicas: %+v", applied)
 	}
 	if !reflect.DeepEqual(rehearsed, applied) {
 		b.t.Errorf("the rehearsal was\n%+v\nand the run\n%+v", rehearsed, applied)

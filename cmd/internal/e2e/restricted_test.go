@@ -37,7 +37,7 @@ func TestRestrictedNamespace(t *testing.T) {
 	b.expect(12, "apply", "--auto-approve")
 	sets, err := b.sandbox.clients["use1"].AppsV1().StatefulSets("restricted").List(t.Context(), metav1.ListOptions{})
 	if err != nil || len(sets.Items) > 0 {
-		t.Errorf("%d StatefulSets were made, %v", len(sets.Items), err)
+		t.Errorf("%d StatefulSets were created, %v", len(sets.Items), err)
 	}
 	b.write(func(s *settings) { s.PodSecurity = "restricted" })
 	b.apply()
@@ -98,7 +98,7 @@ spec: {clusterIP: None, selector: {app: other}}
 			return f.Check == "pod-security" && f.Level == "ok" && strings.Contains(f.Message, "StatefulSet/restricted/other") &&
 				strings.Contains(f.Message, "Deployment/restricted/quorate-dns-other")
 		}) {
-			b.t.Errorf("%s: the namespace does not take its pods: %+v", profile, document.Findings)
+			b.t.Errorf("%s: the namespace rejects its pods: %+v", profile, document.Findings)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestRevokedCredentials(t *testing.T) {
 	stolen := b.credentials("use1").Data[regions.CredentialsToken("usw1")]
 	others := b.credentials("euw1").Data[regions.CredentialsToken("usw1")]
 	if !b.opens(stolen, "usw1") || !b.opens(others, "usw1") {
-		t.Fatal("the tokens do not open usw1")
+		t.Fatal("the tokens do not grant access to usw1")
 	}
 	if got, want := became(t, b.expect(0, "dns", "credentials", "--revoke", "use1", "--output", "json").stdout),
 		[]string{"use1 euw1: revoked", "use1 usw1: revoked"}; !slices.Equal(got, want) {
@@ -75,11 +75,11 @@ func TestRevokedCredentials(t *testing.T) {
 	}
 	for deadline := time.Now().Add(time.Minute); b.opens(stolen, "usw1"); pause(t.Context()) {
 		if time.Now().After(deadline) {
-			t.Fatal("the token still opens usw1")
+			t.Fatal("the token still grants access to usw1")
 		}
 	}
 	if !b.opens(others, "usw1") {
-		t.Error("the token of another cluster has ended, too")
+		t.Error("the token of another cluster was also revoked")
 	}
 	if got, want := became(t, b.expect(0, "dns", "credentials", "--revoke", "use1", "--output", "json").stdout),
 		[]string{"use1 euw1: missing", "use1 usw1: missing"}; !slices.Equal(got, want) {
@@ -88,10 +88,10 @@ func TestRevokedCredentials(t *testing.T) {
 	issued := became(t, b.expect(0, "dns", "credentials", "--output", "json").stdout)
 	if text := strings.Join(issued, "\n"); strings.Count(text, "issued") != 2 || strings.Count(text, "kept") != 4 ||
 		!slices.Contains(issued, "use1 usw1: issued") {
-		t.Errorf("issued anew: %q", issued)
+		t.Errorf("reissued: %q", issued)
 	}
 	if !b.opens(b.credentials("use1").Data[regions.CredentialsToken("usw1")], "usw1") {
-		t.Error("the new token does not open usw1")
+		t.Error("the new token does not grant access to usw1")
 	}
 	b.expect(10, "dns", "credentials", "--revoke", "nowhere")
 }

@@ -59,7 +59,7 @@ func (b *bank) awaitRights(cluster, user string, allowed bool, rights ...regions
 			return err == nil && got.Status.Allowed == allowed, err
 		})
 		if err != nil {
-			b.t.Fatalf("cluster %s: %s may %s: that is not %t: %v", cluster, user, r, allowed, err)
+			b.t.Fatalf("cluster %s: permission of %s to %s: want %t: %v", cluster, user, r, allowed, err)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func (b *bank) create(cluster, document string, into *grants) {
 		read(&object)
 		_, err = api.ClusterRoleBindings().Create(ctx, &object, metav1.CreateOptions{})
 	default:
-		b.t.Fatalf("what is that:\n%s", document)
+		b.t.Fatalf("unexpected document:\n%s", document)
 	}
 	if err != nil {
 		b.t.Fatal(err)
@@ -192,7 +192,7 @@ func TestExactlyThePrintedRights(t *testing.T) {
 	operator.expectEmpty()
 	for _, cluster := range clusterNames {
 		if left := record.unused(cluster, printed[cluster].rights()); len(left) > 0 {
-			t.Errorf("%s: printed, and never used:\n  %s", cluster, strings.Join(left, "\n  "))
+			t.Errorf("%s: permissions printed but never used:\n  %s", cluster, strings.Join(left, "\n  "))
 		}
 	}
 	operator.updatesWithout(printed["use1"].roles[0])
@@ -249,7 +249,7 @@ func (b *bank) refusedWithout(record *recorder, role *rbacv1.Role) {
 		}
 	}
 	if strings.Contains(r.stderr, "cluster usw1") || strings.Count(r.stderr, " in namespace ") != 1 {
-		b.t.Errorf("the refusal names more than what is missing:\n%s", r.stderr)
+		b.t.Errorf("the refusal lists more than the missing permissions:\n%s", r.stderr)
 	}
 	if len(record.writes()) > 0 {
 		b.t.Errorf("something was written before the refusal: %q", record.writes())
@@ -278,7 +278,7 @@ func (b *bank) updatesWithout(role *rbacv1.Role) {
 	})
 	b.write(func(s *settings) { s.Image = "v25.4.2" })
 	if r := b.expect(0, "apply", "--auto-approve"); strings.Count(r.stderr, "list poddisruptionbudgets in namespace rights") != 1 {
-		b.t.Errorf("it is not told once what is missing:\n%s", r.stderr)
+		b.t.Errorf("expected the missing permission to be reported once:\n%s", r.stderr)
 	}
 	b.expectSettled()
 }
@@ -292,7 +292,7 @@ func (b *bank) watchers() {
 		var record *recorder
 		watcher.sandbox, record = b.sandbox.as(b.t, "rights-"+mode)
 		if full := watcher.status(0).Fullness; mode == "read-only" && (len(full.Disks) > 0 || len(full.Unknown) != 1) {
-			b.t.Errorf("without the rights to ask, the status says of the disks: %+v", full)
+			b.t.Errorf("disk usage in the status without query permissions: %+v", full)
 		}
 		watcher.write(func(s *settings) { s.Image = "v25.4.3" })
 		r := watcher.expect(2, "plan", "--detailed-exitcode")
@@ -301,10 +301,10 @@ func (b *bank) watchers() {
 			b.t.Errorf("%s: a dry run was made: %t\n%+v", mode, dry, objects)
 		}
 		if !strings.Contains(r.stderr, "update leases") {
-			b.t.Errorf("%s: the rights that apply lacks are not named:\n%s", mode, r.stderr)
+			b.t.Errorf("%s: the permissions that apply lacks are not listed:\n%s", mode, r.stderr)
 		}
 		if r := watcher.expect(2, "plan", "--read-only", "--detailed-exitcode"); strings.Contains(r.stderr, "update leases") {
-			b.t.Errorf("%s: plan --read-only reviewed rights, which is no GET:\n%s", mode, r.stderr)
+			b.t.Errorf("%s: plan --read-only reviewed permissions, which is not a GET:\n%s", mode, r.stderr)
 		}
 		watcher.expect(12, "apply", "--auto-approve")
 		if len(record.writes()) > 0 {
@@ -318,7 +318,7 @@ func (b *bank) watchers() {
 				}
 			}
 			if len(left) > 0 {
-				b.t.Errorf("%s in %s: printed, and never used:\n  %s", mode, cluster, strings.Join(left, "\n  "))
+				b.t.Errorf("%s in %s: permissions printed but never used:\n  %s", mode, cluster, strings.Join(left, "\n  "))
 			}
 		}
 	}

@@ -84,7 +84,7 @@ func (b *bank) killedOnItsWayBack(args ...string) {
 			if strings.Contains(record.Data["runs.json"], `"takes_back"`) {
 				break
 			}
-			assert.Assert(b.t, time.Now().Before(deadline), "%s hears of no way back:\n%s", cluster, run.Output())
+			assert.Assert(b.t, time.Now().Before(deadline), "%s has no record of the rollback:\n%s", cluster, run.Output())
 		}
 	}
 	assert.NilError(b.t, run.Signal(syscall.SIGKILL))

@@ -34,7 +34,7 @@ type sandboxHandle struct {
 func (h *sandboxHandle) claim(t *testing.T, deployment string) {
 	t.Helper()
 	if other, taken := h.names.LoadOrStore(deployment, t.Name()); taken && other != t.Name() {
-		t.Fatalf("deployment %s of this sandbox is that of %s: take another name", deployment, other)
+		t.Fatalf("deployment %s of this sandbox is used by %s: choose another name", deployment, other)
 	}
 }
 

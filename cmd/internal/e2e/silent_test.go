@@ -21,17 +21,17 @@ func TestClusterStopped(t *testing.T) {
 	for _, command := range [][]string{{"plan"}, {"status"}, {"apply", "--auto-approve"}} {
 		r := b.expect(17, command...)
 		if !strings.Contains(r.stdout+r.stderr, "euw1") || !strings.Contains(r.stdout, "usw1") {
-			t.Errorf("%v names not both the silent cluster and the others:\n%s%s", command, r.stdout, r.stderr)
+			t.Errorf("%v does not name both the unreachable cluster and the others:\n%s%s", command, r.stdout, r.stderr)
 		}
 	}
 	for _, c := range [][2]string{{"pause", "Paused"}, {"resume", "Resumed: "}} {
 		if r := b.expect(17, c[0]); !strings.Contains(r.stdout, c[1]) {
-			t.Errorf("%s does not say that the others have heard it:\n%s%s", c[0], r.stdout, r.stderr)
+			t.Errorf("%s does not report that the other clusters recorded it:\n%s%s", c[0], r.stdout, r.stderr)
 		}
 	}
 	plan := b.planned(17)
 	if len(plan.Steps) > 0 || len(plan.Held) != 4 {
-		t.Errorf("%d steps are left, and %d are held back: %+v", len(plan.Steps), len(plan.Held), plan.Steps)
+		t.Errorf("%d steps remain, and %d are deferred: %+v", len(plan.Steps), len(plan.Held), plan.Steps)
 	}
 	h.must(t, "start", "euw1", "--name", h.name)
 	b.waitReachable()

@@ -237,7 +237,7 @@ func (s spreader) spreads() {
 	assert.Assert(s.t, !status.Exposure.Survives["region"] && slices.ContainsFunc(status.Replication, func(r regions.Replication) bool {
 		return r.Placing != nil && r.Placing.Left > 0
 	}), "%+v", status)
-	assert.Equal(s.t, status.Clusters[0].Pools[0].Replicas, 3, "one left before the data was spread")
+	assert.Equal(s.t, status.Clusters[0].Pools[0].Replicas, 3, "a replica was removed before the data was rebalanced")
 	spreadsWithin("1s")
 	s.apply() // the approval is recorded, so resuming needs no flag
 

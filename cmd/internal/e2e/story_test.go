@@ -78,7 +78,7 @@ func (b *bank) upgrades() {
 			continue
 		}
 		if e := step.Exposure; e.Strongest() != kept {
-			b.t.Errorf("%s: exposure %v, want that a %s may be lost and no more", step.ID, e, kept)
+			b.t.Errorf("%s: %v, want exactly the loss of a %s tolerated", step.ID, e, kept)
 		}
 	}
 	b.applyAsRehearsed(former)

@@ -88,14 +88,14 @@ func TestStub(t *testing.T) {
 	admin.editStub(strings.Replace(written, "cache 5", "cache 500", 1))
 	b.expect(12, "dns", "stub", "--to", "10.0.0.53")
 	if got := b.stubStates(1); !maps.Equal(got, map[string]stub.State{"usw1": stub.Edited, "use1": stub.Present, "euw1": stub.Present}) {
-		t.Errorf("edited by another hand: %v", got)
+		t.Errorf("after a manual edit: %v", got)
 	}
 	b.expect(12, "dns", "stub", "--remove", "--apply", "--auto-approve")
 	b.expect(0, "dns", "stub", "--remove", "--apply", "--auto-approve", "--force")
 	if b.system("usw1", "coredns", "Corefile") != stubCorefile || b.system("use1", "coredns-custom", "quorate-stub.server") != "" ||
 		b.system("euw1", "kube-dns", "stubDomains") != `{"example.org": ["192.0.2.1"]}` ||
 		b.system("use1", "node-local-dns", "Corefile") != stubCache {
-		t.Error("something of the entry is left")
+		t.Error("the entry was not fully removed")
 	}
 	admin.editStub(stubCorefile + "stub.db.example.com {\n    whoami\n}\n")
 	if r := b.expect(12, "dns", "stub", "--to", "10.0.0.53", "--apply", "--auto-approve"); !strings.Contains(r.stdout, "Corefile, line 7") {
@@ -109,7 +109,7 @@ func TestStub(t *testing.T) {
 	}
 	for right, clusters := range left {
 		if clusters == len(clusterNames) {
-			t.Errorf("printed, and used in no cluster: %s", right)
+			t.Errorf("permission printed but used in no cluster: %s", right)
 		}
 	}
 	if err := admin.sandbox.clients["use1"].CoreV1().ConfigMaps("kube-system").Delete(t.Context(), "coredns-custom",

@@ -44,7 +44,7 @@ func TestTakeoverIsWhole(t *testing.T) {
 	b.apply()
 	recorded.Close()
 	if order := recorded.Judge(t, b.journals()[before:]); len(order) != 18 {
-		t.Errorf("updated were %v", order)
+		t.Errorf("updated replicas: %v", order)
 	}
 	b.expectSettled()
 	b.expectEmpty()
@@ -76,7 +76,7 @@ func (b *bank) plansToTakeOver(from map[string]string) {
 				return o.Cluster == cluster && o.Object.Kind == kind && o.Action == planner.ActionTakeOver &&
 					strings.Contains(o.Note, manager)
 			}) {
-				b.t.Errorf("%s: the plan does not take the %s over from %s", cluster, kind, manager)
+				b.t.Errorf("%s: the plan does not adopt the %s from %s", cluster, kind, manager)
 			}
 		}
 	}

@@ -76,7 +76,7 @@ func TestEveryFieldSaysWhetherItCanChange(t *testing.T) {
 	}
 	walk("", &root)
 	for path := range unused {
-		t.Errorf("changes.yaml has a row for %s, which is no field", path)
+		t.Errorf("changes.yaml has a row for %s, which is not a field", path)
 	}
 }
 

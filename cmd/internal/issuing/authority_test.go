@@ -166,7 +166,7 @@ func TestOneAuthorityInEveryRegion(t *testing.T) {
 	w.issue(0)
 	w.trusting()
 	if got := w.keeping(); !slices.Equal(got, []string{"euw1", "use1", "usw1"}) {
-		t.Errorf("the authority is kept in %v", got)
+		t.Errorf("the CA is stored in %v", got)
 	}
 
 	// With another order of the clusters another one keeps the authority, and no second one is made.
@@ -176,7 +176,7 @@ func TestOneAuthorityInEveryRegion(t *testing.T) {
 	w.issue(0)
 	w.trusting()
 	if got := w.keeping(); len(got) != 4 || !maps.EqualFunc(w.clusters["use2"].ca, before, slices.Equal) {
-		t.Errorf("after a change of order the authority is kept in %v", got)
+		t.Errorf("after reordering, the CA is stored in %v", got)
 	}
 }
 
@@ -187,7 +187,7 @@ func TestForeignAuthority(t *testing.T) {
 	other.issue(0)
 	w.clusters["usw1"].ca = other.clusters["usw1"].ca
 	if err := w.Issue(t.Context(), "use1", 0); err == nil {
-		t.Error("certificates are issued, though two clusters keep different authorities")
+		t.Error("certificates are issued although two clusters store different CAs")
 	}
 }
 
@@ -197,7 +197,7 @@ func TestIssueClient(t *testing.T) {
 	t.Parallel()
 	w := certified(t)
 	if _, _, err := w.IssueClient(t.Context(), "shop"); err == nil {
-		t.Error("a certificate is issued before there is an authority")
+		t.Error("a certificate is issued before a CA exists")
 	}
 	lasting := map[string]string{}
 	for generation := range 5 {
@@ -247,14 +247,14 @@ func TestEndedAuthority(t *testing.T) {
 	w.Now = func() time.Time { return ends.Add(-time.Hour) }
 	w.issue(0)
 	if why := certificates.DueIn(w.Topology, "use1", &w.clusters["use1"].told, w.Now()); why != "" {
-		t.Errorf("what was just issued is due: %s", why)
+		t.Errorf("a new certificate is due for renewal: %s", why)
 	}
 	w.Now = func() time.Time { return ends.Add(time.Hour) }
 	if w.Issue(t.Context(), "use1", 0) == nil {
-		t.Error("an authority that has ended issues certificates")
+		t.Error("an expired CA issues certificates")
 	}
 	if _, _, err := w.IssueClient(t.Context(), "shop"); err == nil {
-		t.Error("a client gets a certificate of an authority that has ended")
+		t.Error("a client gets a certificate from an expired CA")
 	}
 	for generation := 1; generation <= 3; generation++ {
 		w.issue(generation)
@@ -272,7 +272,7 @@ func TestLastingClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, err := w.IssueClient(t.Context(), "shop"); err == nil {
-		t.Error("a client gets a certificate in the middle")
+		t.Error("a client gets a certificate during the rotation")
 	}
 }
 
@@ -326,9 +326,9 @@ func TestLimitedAuthority(t *testing.T) {
 			pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})),
 	}
 	if err := w.Issue(t.Context(), "use1", 0); err == nil || len(w.clusters["use1"].issued) > 0 {
-		t.Errorf("%d certificates were issued by an authority that may not sign them", len(w.clusters["use1"].issued))
+		t.Errorf("%d certificates were issued by a CA that may not sign them", len(w.clusters["use1"].issued))
 	} else if len(w.keeping()) != 3 {
-		t.Errorf("the authority was not read: %v", err)
+		t.Errorf("the CA was not read: %v", err)
 	}
 }
 
@@ -347,7 +347,7 @@ func TestBroughtAuthority(t *testing.T) {
 	}
 	for name, c := range w.clusters {
 		if c.told.Trusted != string(own.Certificate()) {
-			t.Errorf("%s trusts another authority in the end", name)
+			t.Errorf("%s ends up trusting another CA", name)
 		}
 	}
 	w.Authority.Next, err = certificates.NewCA("others", time.Now(), rand.Reader)
@@ -358,6 +358,6 @@ func TestBroughtAuthority(t *testing.T) {
 		t.Fatal(err)
 	}
 	if w.Authority.Next = own; w.Issue(t.Context(), "usw1", 4) == nil {
-		t.Error("a second next authority takes the place of the first")
+		t.Error("a second pending CA replaces the first")
 	}
 }

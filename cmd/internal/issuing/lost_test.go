@@ -82,18 +82,18 @@ func TestLostAuthority(t *testing.T) {
 		w.database.runs = true
 		w.clusters["use1"].ca, w.clusters["usw1"].ca = nil, nil
 		if got := w.Unkept(t.Context()); !slices.Equal(got, []string{"use1", "usw1"}) {
-			t.Errorf("the authority is missed in %v", got)
+			t.Errorf("the CA is reported missing in %v", got)
 		}
 		w.issue(0)
 		if got := w.keeping(); len(got) != 3 {
-			t.Errorf("the authority came back only in %v", got)
+			t.Errorf("the CA was restored only in %v", got)
 		}
 		w.loses(all)
 		if err := w.Issue(t.Context(), "use1", 0); err == nil || len(w.keeping()) > 0 {
-			t.Errorf("all objects lost %t: a second authority was made in %v, though replicas trust the first", all, w.keeping())
+			t.Errorf("all objects lost %t: a second CA was created in %v, although replicas trust the first", all, w.keeping())
 		}
 		if _, _, err := w.IssueClient(t.Context(), "shop"); err == nil {
-			t.Errorf("all objects lost %t: a client gets a certificate of an authority whose key is lost", all)
+			t.Errorf("all objects lost %t: a client gets a certificate from a CA whose key is lost", all)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func TestReplaceALostAuthority(t *testing.T) {
 		w.trusting()
 		for name, c := range w.clusters {
 			if !(certificates.Trust{Trusted: c.trusted}).Includes(former) {
-				t.Errorf("all objects lost %t: %s does not trust the lost authority any more", all, name)
+				t.Errorf("all objects lost %t: %s no longer trusts the lost CA", all, name)
 			}
 		}
 		if kept := string(w.clusters["use1"].issued[0].Key) == keys; kept == all {
@@ -128,7 +128,7 @@ func TestReplaceALostAuthority(t *testing.T) {
 		}
 		for name, c := range w.clusters {
 			if (certificates.Trust{Trusted: c.trusted}).Includes(former) {
-				t.Errorf("all objects lost %t: %s trusts the lost authority in the end", all, name)
+				t.Errorf("all objects lost %t: %s still trusts the lost CA", all, name)
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func TestNobodyKnowsWhomToTrust(t *testing.T) {
 	w.loses(true)
 	w.given.Rotation = planner.RotateAuthority
 	if err := w.Issue(t.Context(), "use1", 1); err == nil || len(w.keeping()) > 0 {
-		t.Errorf("the authority is replaced in %v by the word of one cluster", w.keeping())
+		t.Errorf("the CA is replaced in %v based on a single cluster", w.keeping())
 	}
 	w.database.record = regions.Record{Exists: true, Trust: regions.TrustRecord{Trusted: former}}
 	w.replaces(1)
@@ -160,13 +160,13 @@ func TestNewAuthority(t *testing.T) {
 		database    played
 		said, fails bool
 	}{
-		"nothing is there":                       {},
-		"an installation was interrupted":        {database: played{disks: true, record: regions.Record{Exists: true}}},
-		"replicas went back to no certificates":  {database: played{runs: true, plain: true, disks: true, record: installed}},
-		"only disks are left":                    {database: played{disks: true}, fails: true},
-		"disks and a record are left":            {database: played{disks: true, record: installed}, fails: true},
-		"only disks are left, and that was said": {database: played{disks: true}, said: true},
-		"replicas run, whatever was said":        {database: played{runs: true, disks: true, record: installed}, said: true, fails: true},
+		"nothing is installed":                {},
+		"an installation was interrupted":     {database: played{disks: true, record: regions.Record{Exists: true}}},
+		"replicas reverted to no TLS":         {database: played{runs: true, plain: true, disks: true, record: installed}},
+		"only PVCs remain":                    {database: played{disks: true}, fails: true},
+		"PVCs and the state ConfigMap remain": {database: played{disks: true, record: installed}, fails: true},
+		"only PVCs remain, with override":     {database: played{disks: true}, said: true},
+		"replicas are running, with override": {database: played{runs: true, disks: true, record: installed}, said: true, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -174,7 +174,7 @@ func TestNewAuthority(t *testing.T) {
 			w.database, w.given.NewCA = test.database, test.said
 			err := w.Issue(t.Context(), "use1", 0)
 			if (err != nil) != test.fails || (len(w.keeping()) == 0) != test.fails {
-				t.Errorf("%v, and an authority is kept in %v", err, w.keeping())
+				t.Errorf("%v, and a CA is stored in %v", err, w.keeping())
 			}
 		})
 	}
@@ -188,14 +188,14 @@ func TestSilentKeeper(t *testing.T) {
 	w.issue(0)
 	w.clusters["euw1"].silent = true
 	if err := w.Issue(t.Context(), "use1", 0); err != nil {
-		t.Errorf("use1 gets no certificates while euw1 is silent: %v", err)
+		t.Errorf("use1 gets no certificates while euw1 is unreachable: %v", err)
 	}
 	if err := w.Issue(t.Context(), "use1", 1); err == nil {
-		t.Error("the next authority is made while euw1, which may have one, is silent")
+		t.Error("the next CA is created while euw1, which may have one, is unreachable")
 	}
 	w.clusters["use1"].ca, w.clusters["usw1"].ca = nil, nil
 	if err := w.Issue(t.Context(), "use1", 0); err == nil {
-		t.Error("an authority is made while euw1, which keeps one, is silent")
+		t.Error("a CA is created while euw1, which stores one, is unreachable")
 	}
 }
 
@@ -207,7 +207,7 @@ func TestAuthorityThatNobodyTrusts(t *testing.T) {
 	w.database.runs = true
 	observed, _ := w.observed(t.Context())
 	if in := w.found(observed); planner.RefusedCA(in) != nil || in.CA.Kept == "" {
-		t.Errorf("the replicas' own authority is refused: %+v", planner.RefusedCA(in))
+		t.Errorf("the replicas' own CA is refused: %+v", planner.RefusedCA(in))
 	}
 	other, err := certificates.NewCA("bank", w.Now(), rand.Reader)
 	if err != nil {
@@ -221,7 +221,7 @@ func TestAuthorityThatNobodyTrusts(t *testing.T) {
 		c.ca = content
 	}
 	if refused := planner.RefusedCA(w.found(observed)); refused == nil || refused.Code != "ca-foreign" {
-		t.Errorf("an authority that no replica trusts is refused with %+v", refused)
+		t.Errorf("a CA that no replica trusts is refused with %+v", refused)
 	}
 }
 

@@ -124,7 +124,7 @@ func TestLookupInside(t *testing.T) {
 		agree  bool
 	}{
 		{"all agree", func(*pods) {}, true},
-		{"a cluster does not answer", func(p *pods) { p.errs["eu1"] = unreachable }, true},
+		{"one cluster is unreachable", func(p *pods) { p.errs["eu1"] = unreachable }, true},
 		{"none answers", func(p *pods) {
 			p.errs["eu1"], p.errs["use1"] = unreachable, &kube.Unreachable{
 				Cluster: "use1", Attempt: "list pods", Err: errors.New("connection refused"),
@@ -178,7 +178,7 @@ func TestLookupInsideLooksAnew(t *testing.T) {
 		}
 	}
 	if p.lists != 2 {
-		t.Errorf("%d lists of two clusters within a moment", p.lists)
+		t.Errorf("%d list requests to two clusters in quick succession", p.lists)
 	}
 	now = now.Add(podsFresh)
 	if err := look(); err != nil || p.lists != 4 {
@@ -187,10 +187,10 @@ func TestLookupInsideLooksAnew(t *testing.T) {
 	right := p.handlers["eu1"]["a"]
 	p.handlers["eu1"] = map[string]mdns.HandlerFunc{"c": right} // rolled: the pods seen are gone
 	if err := look(); err == nil {
-		t.Error("a pod that is gone was asked")
+		t.Error("a deleted pod was queried")
 	}
 	if err := look(); err != nil {
-		t.Errorf("after a failure the pods are not looked at anew: %v", err)
+		t.Errorf("pods are not listed again after a failure: %v", err)
 	}
 }
 
@@ -204,11 +204,11 @@ func TestLookupBoth(t *testing.T) {
 	_, err := agreed(all)
 	for _, fact := range []string{all[0].server, "10.1.0.4", all[1].server} {
 		if err == nil || !strings.Contains(err.Error(), fact) {
-			t.Errorf("the error does not tell of %s: %v", fact, err)
+			t.Errorf("the error does not mention %s: %v", fact, err)
 		}
 	}
 	if _, err := agreed(nil); err == nil {
-		t.Error("nobody was asked, and all agree")
+		t.Error("agreement is reported although no server was queried")
 	}
 }
 
@@ -219,8 +219,8 @@ func TestAnswersInside(t *testing.T) {
 		change func(*pods)
 		stands bool
 	}{
-		{"it stands", func(*pods) {}, true},
-		{"the others are silent", func(p *pods) { p.errs["use1"] = errors.New("none of its business") }, true},
+		{"server is ready", func(*pods) {}, true},
+		{"other clusters are unreachable", func(p *pods) { p.errs["use1"] = errors.New("none of its business") }, true},
 		{"it has not read use1", func(p *pods) { p.handlers["eu1"]["b"] = gives(nil, "use1") }, false},
 		{"no replica is ready", func(p *pods) { p.handlers["eu1"] = nil }, false},
 		{"it is of another zone", func(p *pods) { p.handlers["eu1"]["a"] = refusing }, false},
@@ -238,7 +238,7 @@ func TestAnswersInside(t *testing.T) {
 	}
 	golden.Assert(t, said.String(), "errors-answers-inside.golden")
 	if err := (Client{}).Answers(t.Context(), "eu1"); err == nil {
-		t.Error("a name server that is not there answers")
+		t.Error("a nonexistent DNS server responds")
 	}
 }
 

@@ -69,13 +69,13 @@ func TestInsiderReady(t *testing.T) {
 	for deadline := time.Now().Add(30 * time.Second); !server.Synced("use1") && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
-	expect("there is no way to the other cluster", true)
+	expect("the other cluster has no connection", true)
 	otherErr = nil
-	expect("there is one, after it was ready", true)
+	expect("connection added after becoming ready", true)
 	in.settled, in.ownRead = false, time.Time{}
 	expect("there is one from the beginning", false)
 	now = now.Add(othersGrace)
-	expect("the other one takes too long", true)
+	expect("the other cluster times out", true)
 	golden.Assert(t, said.String(), "errors-not-ready.golden")
 	cancel()
 	if err := <-done; err != nil {

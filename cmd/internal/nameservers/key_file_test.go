@@ -48,7 +48,7 @@ func TestRenewableKeys(t *testing.T) {
 	}
 	z := Zone{File: filepath.Join(dir, "topology.yaml")}
 	if !z.renewable("tsig.key", "") || !z.renewable("", "") {
-		t.Error("a file beside the topology cannot be read again")
+		t.Error("a file next to the topology cannot be re-read")
 	}
 	if z.renewable("tsig.key", os.DevNull) {
 		t.Error("a device can be read again")

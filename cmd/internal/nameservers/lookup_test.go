@@ -65,7 +65,7 @@ func TestNslookupTellsSilenceFromDenial(t *testing.T) {
 		silent bool
 	}{
 		{
-			"one family has none", rollout.ExecResult{
+			"one family has no address", rollout.ExecResult{
 				ExitCode: 1, Stdout: "Server: 10.96.0.10\nAddress: 10.96.0.10:53\n\nName: a\nAddress: 10.1.0.4\n\n*** Can't find a: No " +
 					"answer\n",
 			}, []string{"10.1.0.4"}, "", false,
@@ -74,17 +74,17 @@ func TestNslookupTellsSilenceFromDenial(t *testing.T) {
 		{"failed", rollout.ExecResult{ExitCode: 1, Stdout: "** server can't find a: SERVFAIL\n"}, nil, "SERVFAIL", false},
 		{"refused by the server", rollout.ExecResult{ExitCode: 1, Stdout: "** server can't find a: REFUSED\n"}, nil, "REFUSED", false},
 		{
-			"BIND's, no server", rollout.ExecResult{
+			"BIND, no server", rollout.ExecResult{
 				ExitCode: 1, Stdout: ";; communications error to 10.96.0.10#53: connection refused\n;; no servers could be reached\n",
 			}, nil, "no servers could be reached", true,
 		},
 		{
-			"busybox's, no server", rollout.ExecResult{
+			"busybox, no server", rollout.ExecResult{
 				ExitCode: 1, Stderr: ";; connection timed out; no servers could be reached\n",
 			}, nil, "timed out", true,
 		},
 		{
-			"no answer, which is no failure of the tool", rollout.ExecResult{Stdout: "Server: 10.0.0.10\nAddress: 10.0.0.10:53\n\n*** " +
+			"empty answer is not a tool failure", rollout.ExecResult{Stdout: "Server: 10.0.0.10\nAddress: 10.0.0.10:53\n\n*** " +
 				"Can't find a.: No answer\n"}, nil, "", false,
 		},
 	}

@@ -28,11 +28,11 @@ func TestSeedsKnown(t *testing.T) {
 		missing  error
 		known    bool
 	}{
-		"all answer":                     {[]planner.Observation{recorded, fresh}, nil, true},
-		"nothing is installed":           {[]planner.Observation{fresh}, nil, true},
-		"one that has them answers":      {[]planner.Observation{recorded}, silent, true},
-		"only one without a record does": {[]planner.Observation{fresh}, silent, false},
-		"nobody answers":                 {nil, silent, false},
+		"all clusters are reachable":                 {[]planner.Observation{recorded, fresh}, nil, true},
+		"nothing is installed":                       {[]planner.Observation{fresh}, nil, true},
+		"a cluster with recorded seeds is reachable": {[]planner.Observation{recorded}, silent, true},
+		"only a cluster without state is reachable":  {[]planner.Observation{fresh}, silent, false},
+		"nobody answers":                             {nil, silent, false},
 	}
 	for name, test := range tests {
 		if err := SeedsKnown(test.observed, test.missing); (err == nil) != test.known || err != nil && !errors.Is(err, silent) {
@@ -88,10 +88,10 @@ func TestSeedsAfterAClusterWasAdded(t *testing.T) {
 		t.Errorf("a new cluster alone: %v", err)
 	}
 	if _, err := slots.Known(); err == nil {
-		t.Error("its record tells the seeds")
+		t.Error("its state ConfigMap lists the seeds")
 	}
 	if view, _ := server.View(); len(view.Slots) > 0 {
-		t.Errorf("seeds are made up: %v", view.Slots)
+		t.Errorf("seeds were invented: %v", view.Slots)
 	}
 	settled.silent.Store(false)
 	if err := slots.look(t.Context()); err != nil {
@@ -120,6 +120,6 @@ func TestRecordsOutliveTheirCluster(t *testing.T) {
 	slots.read.Store("use1", record)
 	observed, missing := slots.records(t.Context())
 	if len(observed) != 1 || len(observed[0].State.Record.Database.Slots) != 1 || missing == nil {
-		t.Errorf("of a cluster that was read and is silent: %+v, missing %v", observed, missing)
+		t.Errorf("cluster that was read and is now unreachable: %+v, missing %v", observed, missing)
 	}
 }

@@ -54,7 +54,7 @@ func TestUnknownSeedsAreToldOnce(t *testing.T) {
 			read += len(text)
 			if n := strings.Count(text, "attempt"); n != 2*whole && (!refused.Load() || n != whole) ||
 				strings.Count(text, "\n") != whole+brief {
-				t.Errorf("want %d whole and %d brief lines, got\n%s", whole, brief, text)
+				t.Errorf("want %d full and %d brief lines, got\n%s", whole, brief, text)
 			}
 		}
 		says(9*time.Minute, 1, 0)

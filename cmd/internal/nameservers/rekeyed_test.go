@@ -27,7 +27,7 @@ func TestRekeyed(t *testing.T) {
 	open := func() (dns.Provider, []string, error) { return zones[key], weak, trouble }
 	var log bytes.Buffer
 	if _, err := newRekeyed(open, true, slog.New(slog.NewTextHandler(&log, nil))); !errors.Is(err, trouble) {
-		t.Errorf("keys that are not there at the start: %v", err)
+		t.Errorf("keys missing at startup: %v", err)
 	}
 	trouble = nil
 	p, err := newRekeyed(open, true, slog.New(slog.NewTextHandler(&log, nil)))
@@ -37,7 +37,7 @@ func TestRekeyed(t *testing.T) {
 	reads := func(name string) {
 		t.Helper()
 		if _, err := p.Read(t.Context(), name+".", nil); err != nil {
-			t.Errorf("it does not use the key of %s: %v", name, err)
+			t.Errorf("the key of %s is not used: %v", name, err)
 		}
 	}
 	reads("old.example.com")
@@ -47,7 +47,7 @@ func TestRekeyed(t *testing.T) {
 	}
 	key, weak = "new.example.com", []string{"it is short"}
 	if _, err := once.Read(t.Context(), "old.example.com.", nil); err != nil {
-		t.Errorf("what can be read once is read again: %v", err)
+		t.Errorf("a read-once source was read again: %v", err)
 	}
 	reads("new.example.com")
 	reads("new.example.com")
@@ -55,6 +55,6 @@ func TestRekeyed(t *testing.T) {
 	reads("new.example.com")
 	reads("new.example.com")
 	if said := log.String(); strings.Count(said, "it is being written") != 1 || strings.Count(said, "it is short") != 1 {
-		t.Errorf("each is to be told once:\n%s", said)
+		t.Errorf("expected each message once:\n%s", said)
 	}
 }

@@ -31,7 +31,7 @@ func TestPicture(t *testing.T) {
 		if _, err := decoder.Token(); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			t.Fatalf("no XML: %v\n%s", err, got)
+			t.Fatalf("invalid XML: %v\n%s", err, got)
 		}
 	}
 }

@@ -20,6 +20,6 @@ func TestFresh(t *testing.T) {
 		t.Errorf("docs/reference/problems.md is stale (%v): run make generate", err)
 	}
 	if err := run(nil); err == nil {
-		t.Error("no file is no error")
+		t.Error("expected an error for a missing file")
 	}
 }

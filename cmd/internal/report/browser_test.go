@@ -80,8 +80,8 @@ func look(t *testing.T, browser, plain, inspected string, width int, scheme stri
 			}
 		}
 	}
-	assert.Equal(t, found.Screen, width, "the page said nothing of itself: %s", said)
-	assert.Assert(t, found.Width <= found.Screen, "%d pixels are wider than %d", found.Width, found.Screen)
+	assert.Equal(t, found.Screen, width, "the page reported no measurements: %s", said)
+	assert.Assert(t, found.Width <= found.Screen, "page width %d exceeds the screen width %d", found.Width, found.Screen)
 	assert.Equal(t, len(found.Refused), 0, "%v", found.Refused)
 	for _, v := range found.Violations {
 		t.Errorf("%s: %s: %s", v.ID, v.Help, v.Nodes[0].HTML)
@@ -108,7 +108,7 @@ func open(t *testing.T, browser, text string, width int, scheme string) (documen
 	document, said = browse(t, browser, append(args, (&url.URL{Scheme: "file", Path: file}).String()))
 	log, err := os.ReadFile(requests)
 	assert.NilError(t, err)
-	assert.Assert(t, !strings.Contains(string(log), `other.example`), "it asks others")
+	assert.Assert(t, !strings.Contains(string(log), `other.example`), "the page makes external requests")
 	return document, said
 }
 

@@ -132,11 +132,11 @@ func TestPage(t *testing.T) {
 			}
 		}
 		assert.Equal(t, headings, 1, name)
-		assert.Assert(t, !strings.ContainsAny(texts.String(), "\u202e\x1b"), "%s steers its reader", name)
+		assert.Assert(t, !strings.ContainsAny(texts.String(), "\u202e\x1b"), "%s contains control characters", name)
 		foreseen := strings.Contains(texts.String(), "\nUndo\n")
-		assert.Equal(t, foreseen, name == "plan", "%s: only before a run people ask how to undo it", name)
+		assert.Equal(t, foreseen, name == "plan", "%s: only a plan should have an Undo section", name)
 		if name != "plan" && name != "update" {
-			assert.Assert(t, strings.Contains(texts.String(), "<script>alert(1)</script>"), "%s does not show what others wrote", name)
+			assert.Assert(t, strings.Contains(texts.String(), "<script>alert(1)</script>"), "%s does not show the untrusted text", name)
 		}
 	}
 }

@@ -42,7 +42,8 @@ func (b bug) with(t *testing.T) []byte {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(root, b.File))
 	assert.NilError(t, err)
-	assert.Equal(t, strings.Count(string(data), b.Was), 1, "%s: what was there before the bug (%s) stands once in %s", b.Bug, b.Was, b.File)
+	assert.Equal(t, strings.Count(string(data), b.Was), 1, "%s: the original code (%s) must appear exactly once in %s", b.Bug, b.Was,
+		b.File)
 	return []byte(strings.Replace(string(data), b.Was, b.Is, 1))
 }
 
@@ -59,7 +60,7 @@ func TestBugsFit(t *testing.T) {
 func TestBugsAreFound(t *testing.T) {
 	most, _ := strconv.Atoi(os.Getenv("QUORATE_BUGS"))
 	if most == 0 {
-		t.Skip("QUORATE_BUGS says how many are tried; make soak tries all")
+		t.Skip("set QUORATE_BUGS to the number of bugs to try; make soak tries all")
 	}
 	all := bugs(t)
 	distance := max(1, len(all)/most)
@@ -92,8 +93,8 @@ func (b bug) isFound(t *testing.T) {
 	}
 	switch {
 	case err == nil:
-		t.Errorf("no test of %s finds it", strings.Join(b.Tests, ", "))
+		t.Errorf("no test in %s detects the bug", strings.Join(b.Tests, ", "))
 	case !bytes.Contains(out, []byte("--- FAIL")) && !bytes.Contains(out, []byte("panic: ")):
-		t.Errorf("it does not compile, or the tests do not run:\n%s", out)
+		t.Errorf("the code does not compile, or the tests do not run:\n%s", out)
 	}
 }

@@ -23,7 +23,7 @@ func TestDiedHere(t *testing.T) {
 		return
 	}
 	if s.machine() == "" {
-		t.Skip("this system does not tell machines apart") // such a run is waited out
+		t.Skip("this system has no machine identifier") // such a run is waited out
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -46,7 +46,7 @@ func TestDiedHere(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.Died("bank", "one") || s.Died("bank", "two") {
-		t.Error("a run that is alive, or of another machine, counts as dead")
+		t.Error("a live run, or a run on another machine, counts as dead")
 	}
 	if err := run.Process.Kill(); err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestDiedHere(t *testing.T) {
 		t.Error("a run whose process was killed does not count as dead")
 	}
 	if s.Died("bank", "../bank/one") {
-		t.Error("a holder's name led to a file elsewhere")
+		t.Error("a holder name resolved to a file outside the directory")
 	}
 	elsewhere := filepath.Join(dir, "elsewhere"+aliveSuffix)
 	if err := os.WriteFile(elsewhere, []byte("another machine\n"), 0o600); err != nil {
@@ -76,11 +76,11 @@ func TestDiedHere(t *testing.T) {
 		}
 	}
 	if ends("next"); !s.Died("bank", "next") {
-		t.Error("a run that has ended does not count as ended, though it may have left a Lease in a silent region")
+		t.Error("a finished run does not count as finished, although it may have left a Lease in an unreachable region")
 	}
 	s.Now = func() time.Time { return time.Now().Add(aliveKept + time.Minute) }
 	ends("last")
 	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) != 1 {
-		t.Errorf("left are %v", left)
+		t.Errorf("leftover files: %v", left)
 	}
 }

@@ -77,17 +77,18 @@ func TestNothingIsReadOutOfTheWorkTree(t *testing.T) {
 	store := func(base string) string { return strings.Replace(ownStore, "BASE", base, 1) }
 	added := func(more string) string { return added + more }
 	for name, files := range map[string]map[string]string{
-		"a link behind a link": {"w/t.yaml": store("k"), "w/k/kustomization.yaml": shown, "w/k/d": "-> DIR/out", "w/k/x": "-> d/x"},
-		"a link behind a relative one": {
+		"a symlink to a symlink": {"w/t.yaml": store("k"), "w/k/kustomization.yaml": shown, "w/k/d": "-> DIR/out", "w/k/x": "-> d/x"},
+		"a symlink behind a relative symlink": {
 			"w/t.yaml": store("k"), "w/k/kustomization.yaml": shown, "w/k/d": "-> ../../out", "w/k/x": "-> d/x",
 		},
-		"a link":                   {"w/t.yaml": store("k"), "w/k/kustomization.yaml": shown, "w/k/x": "-> DIR/out/x"},
-		"a base":                   {"w/t.yaml": store("../out")},
-		"a base that is a link":    {"w/t.yaml": store("k"), "w/k": "-> DIR/out"},
-		"what a base builds on":    {"w/t.yaml": store("k"), "w/k/kustomization.yaml": "resources: [../../out]\n"},
-		"what a link in a base is": {"w/t.yaml": store("k"), "w/k/kustomization.yaml": "resources: [../o]\n", "w/o": "-> ../out"},
-		"what git keeps":           {"w/t.yaml": store("."), "w/kustomization.yaml": shown, "w/db.yaml": ownSet, "w/x": "-> .git/x"},
-		"what git keeps, by a directory": {
+		"a link":                            {"w/t.yaml": store("k"), "w/k/kustomization.yaml": shown, "w/k/x": "-> DIR/out/x"},
+		"a base":                            {"w/t.yaml": store("../out")},
+		"a base that is a link":             {"w/t.yaml": store("k"), "w/k": "-> DIR/out"},
+		"a dependency of a base":            {"w/t.yaml": store("k"), "w/k/kustomization.yaml": "resources: [../../out]\n"},
+		"the target of a symlink in a base": {"w/t.yaml": store("k"), "w/k/kustomization.yaml": "resources: [../o]\n", "w/o": "-> ../out"},
+		"a file in .git": {"w/t.yaml": store("."), "w/kustomization.yaml": shown, "w/db.yaml": ownSet,
+			"w/x": "-> .git/x"},
+		"a file in .git, via a directory": {
 			"w/t.yaml": store("a/b/k"), "w/a/b/k/kustomization.yaml": "resources: [../../../zz]\n", "w/zz": "-> .git/zz",
 			"w/.git/zz/kustomization.yaml": shown, "w/.git/zz/db.yaml": ownSet, "w/.git/zz/x": hidden,
 		},
@@ -96,7 +97,7 @@ func TestNothingIsReadOutOfTheWorkTree(t *testing.T) {
 		},
 		"a component's link to git": {"w/t.yaml": added("  components: [p]\n"), "w/p/kustomization.yaml": part, "w/p/x": "-> ../.git/x"},
 		"a patch":                   {"w/t.yaml": added("    - {path: p}\n"), "w/p": "-> ../out/x"},
-		"a patch of git's":          {"w/t.yaml": added("    - {path: .git/x}\n")},
+		"a patch in .git":           {"w/t.yaml": added("    - {path: .git/x}\n")},
 		"the topology":              {"w/t.yaml": "-> ../out/x"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +117,7 @@ func TestNothingIsReadOutOfTheWorkTree(t *testing.T) {
 func TestFilesOfTheWorkTreeAreRead(t *testing.T) {
 	store := func(base string) string { return strings.Replace(ownStore, "BASE", base, 1) }
 	for name, files := range map[string]map[string]string{
-		"a base above, and what it builds on": {
+		"a base in a parent directory, and its dependencies": {
 			"w/.git/HEAD": "", "w/a/b/t.yaml": store("../../k/prod"), "w/k/prod/kustomization.yaml": "resources: [../base]\n",
 			"w/k/base/kustomization.yaml": only, "w/k/base/db.yaml": ownSet,
 		},

@@ -59,7 +59,7 @@ func TestLeaverWithoutAContext(t *testing.T) {
 	file := w.Deployment
 	observed, err := w.observeLeavers(t.Context(), staying)
 	assert.NilError(t, err)
-	assert.Equal(t, len(observed), 2, "nobody asked for those that leave")
+	assert.Equal(t, len(observed), 2, "clusters being removed were not requested")
 
 	SeeLeavers(w)
 	observed, err = w.observeLeavers(t.Context(), staying)
@@ -77,13 +77,13 @@ func TestLeaverWithoutAContext(t *testing.T) {
 	}
 	end := w.leavers.hold()
 	_, err = w.observeLeavers(t.Context(), staying)
-	assert.Assert(t, err == nil && len(w.Names()) == 3, "the topology of a run stays as it is")
+	assert.Assert(t, err == nil && len(w.Names()) == 3, "the topology of a run must not change")
 	end()
 	observed, err = w.observeLeavers(t.Context(), staying)
 	assert.Assert(t, err == nil && len(observed) == 2 && len(w.Names()) == 2 && len(w.ByName) == 2)
 
 	w.Given.Without = []string{"europe-west1"}
-	assert.Assert(t, w.CheckWithout(observed) == nil && len(w.Given.Without) == 0, "the same command can be given again")
+	assert.Assert(t, w.CheckWithout(observed) == nil && len(w.Given.Without) == 0, "the same command can be re-run")
 	w.Given.Without = []string{"europe-west2"}
 	assert.Assert(t, w.CheckWithout(observed) != nil)
 }

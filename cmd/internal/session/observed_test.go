@@ -24,13 +24,13 @@ func TestEvacuatedRegionsAreRestoredFirst(t *testing.T) {
 		refused  bool
 		restores bool
 	}{
-		"one is silent":              {[]planner.ClusterView{evacuated, there, silent}, false, true},
-		"and the plan is refused":    {[]planner.ClusterView{evacuated, there, silent}, true, true},
-		"one goes":                   {[]planner.ClusterView{evacuated, there, going}, false, true},
-		"all others are there":       {[]planner.ClusterView{evacuated, there}, false, true},
-		"the evacuated one is gone":  {[]planner.ClusterView{gone, there, silent}, false, false},
-		"none is evacuated":          {[]planner.ClusterView{there, silent}, false, false},
-		"none is evacuated, refused": {[]planner.ClusterView{there, silent}, true, false},
+		"one is unreachable":               {[]planner.ClusterView{evacuated, there, silent}, false, true},
+		"one is unreachable, plan refused": {[]planner.ClusterView{evacuated, there, silent}, true, true},
+		"one is being removed":             {[]planner.ClusterView{evacuated, there, going}, false, true},
+		"all others are reachable":         {[]planner.ClusterView{evacuated, there}, false, true},
+		"the evacuated one is gone":        {[]planner.ClusterView{gone, there, silent}, false, false},
+		"none is evacuated":                {[]planner.ClusterView{there, silent}, false, false},
+		"none is evacuated, refused":       {[]planner.ClusterView{there, silent}, true, false},
 	} {
 		plan := &planner.Plan{Clusters: test.clusters, Held: []planner.Held{{Step: "x"}}}
 		err := LeftOut(plan)

@@ -23,10 +23,10 @@ func TestNobodyIsAskedForWhatATopologyNames(t *testing.T) {
 	component := strings.TrimSuffix(part, "configMapGenerator: [{name: m, files: [x]}]\n")
 	store := strings.Replace(ownStore, "BASE", "k", 1)
 	for name, files := range map[string]map[string]string{
-		"written in a base":      {"t.yaml": store, "k/kustomization.yaml": only + inline},
+		"inline in a base":       {"t.yaml": store, "k/kustomization.yaml": only + inline},
 		"in a file of a base":    {"t.yaml": store, "k/kustomization.yaml": only + "generators: [g.yaml]\n", "k/g.yaml": file},
 		"a repository in a base": {"t.yaml": store, "k/kustomization.yaml": git},
-		"written in a component": {"t.yaml": added + "  components: [p]\n", "p/kustomization.yaml": component + inline},
+		"inline in a component":  {"t.yaml": added + "  components: [p]\n", "p/kustomization.yaml": component + inline},
 		"in a file of a component": {
 			"t.yaml": added + "  components: [p]\n", "p/kustomization.yaml": component + "generators: [g.yaml]\n", "p/g.yaml": file,
 		},

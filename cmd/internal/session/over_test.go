@@ -50,12 +50,12 @@ func TestLeaseOfARunThatIsOver(t *testing.T) {
 		two, three aftermath
 		over       bool
 	}{
-		"ended":                  {given, given, true},
-		"another run since":      {given, aftermath{recorded: true, holder: "another"}, true},
-		"runs":                   {given, left, false},
-		"begins":                 {aftermath{}, aftermath{}, false},
-		"one says so":            {given, aftermath{}, false},
-		"one says so, one hides": {given, aftermath{recorded: true, silent: true}, false},
+		"ended":                   {given, given, true},
+		"another run since":       {given, aftermath{recorded: true, holder: "another"}, true},
+		"runs":                    {given, left, false},
+		"begins":                  {aftermath{}, aftermath{}, false},
+		"one cluster recorded it": {given, aftermath{}, false},
+		"one cluster recorded it, one is unreachable": {given, aftermath{recorded: true, silent: true}, false},
 	} {
 		observed := []planner.Observation{left.observed(t, "one"), c.two.observed(t, "two"), c.three.observed(t, "three")}
 		terms := leaseTerms{died: func(run string) bool { return over(topology, observed, run) }}
@@ -67,7 +67,7 @@ func TestLeaseOfARunThatIsOver(t *testing.T) {
 			return &kube.Held{Cluster: "one", Holder: "former", Expires: time.Unix(int64(tries), 0)} // renewed since the last look
 		})
 		if taken := err == nil; taken != c.over {
-			t.Errorf("%s: the Lease was taken at once: %t (%v)", name, taken, err)
+			t.Errorf("%s: the Lease was acquired immediately: %t (%v)", name, taken, err)
 		}
 	}
 }

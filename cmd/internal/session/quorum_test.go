@@ -126,5 +126,5 @@ func TestDatabaseIsAskedForItsQuorum(t *testing.T) {
 	assert.Assert(t, got[2].Serves, "%+v", got[2])
 
 	w.Given.ReadOnly = true
-	assert.Equal(t, len(w.askQuorum(t.Context(), w.Input(observed))), 0, "a plan that only reads ran commands")
+	assert.Equal(t, len(w.askQuorum(t.Context(), w.Input(observed))), 0, "a read-only plan ran commands")
 }

@@ -34,11 +34,11 @@ func TestBackWithoutRecord(t *testing.T) {
 		c       *planner.Observation // as it comes back after b; nil: it does not
 		watched bool
 	}{
-		"the right one":          {at("a", "uid-a", nil), at("b", "uid-b", nil), nil, true},
-		"nobody answered before": {away("a"), at("b", "uid-b", nil), nil, true},
-		"the same cluster as a":  {at("a", "uid-a", nil), at("b", "uid-a", nil), nil, false},
-		"another one than a has": {at("a", "uid-a", map[string]string{"b": "uid-b"}), at("b", "uid-x", nil), nil, false},
-		"another one than c turns up": {
+		"the correct cluster":                    {at("a", "uid-a", nil), at("b", "uid-b", nil), nil, true},
+		"no cluster was reachable before":        {away("a"), at("b", "uid-b", nil), nil, true},
+		"the same cluster as a":                  {at("a", "uid-a", nil), at("b", "uid-a", nil), nil, false},
+		"UID differs from the one recorded in a": {at("a", "uid-a", map[string]string{"b": "uid-b"}), at("b", "uid-x", nil), nil, false},
+		"UID differs from the one c reports later": {
 			at("a", "uid-a", nil), at("b", "uid-x", nil), new(at("c", "uid-c", map[string]string{"b": "uid-b"})), false,
 		},
 	} {
@@ -49,7 +49,7 @@ func TestBackWithoutRecord(t *testing.T) {
 			}}
 			r := w.recognise([]planner.Observation{test.a, away("b"), away("c")})
 			if r.judge(test.b) == nil {
-				t.Error("it is watched before anybody else could bring a record")
+				t.Error("the cluster is watched before another could supply a state ConfigMap")
 			}
 			if test.c != nil {
 				if err := r.judge(*test.c); err != nil {

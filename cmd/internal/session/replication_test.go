@@ -18,12 +18,12 @@ func TestSilentDatabaseIsWaitedForOnce(t *testing.T) {
 		after time.Duration
 		due   bool
 	}{
-		"never asked":             {time.Time{}, nil, 0, true},
-		"refused at once":         {first, nil, time.Second, true},
-		"silent until the end":    {first, nil, askingPatience, false},
-		"silent a while ago":      {first, nil, replicationAge, true},
-		"answered":                {first, rules, time.Second, false},
-		"answered some while ago": {first, rules, replicationAge, true},
+		"never queried":         {time.Time{}, nil, 0, true},
+		"refused immediately":   {first, nil, time.Second, true},
+		"timed out":             {first, nil, askingPatience, false},
+		"timed out a while ago": {first, nil, replicationAge, true},
+		"answered":              {first, rules, time.Second, false},
+		"responded a while ago": {first, rules, replicationAge, true},
 	} {
 		asked := replication{at: test.at, rules: test.rules}
 		if got := asked.due(first.Add(test.after)); got != test.due {

@@ -73,7 +73,7 @@ func TestRightsOfStepsAreModes(t *testing.T) {
 	t.Parallel()
 	for _, kind := range planner.AllTraits() {
 		if mode := access.Mode(kind.Rights); mode != "" && !slices.Contains(access.Modes(), mode) {
-			t.Errorf("steps of kind %s need the rights of mode %q, which does not exist", kind.Kind, mode)
+			t.Errorf("steps of kind %s need the permissions of mode %q, which does not exist", kind.Kind, mode)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 func TestHolder(t *testing.T) {
 	s := &Session{Command: "quorate scale", Now: func() time.Time { return time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC) }}
 	if got := s.holder(); !strings.HasPrefix(got, "quorate scale on ") || !strings.HasSuffix(got, "since 2026-01-02T03:04:05Z") {
-		t.Errorf("the lock would say %q", got)
+		t.Errorf("lock holder: %q", got)
 	}
 }
 
@@ -20,6 +20,6 @@ func TestRunner(t *testing.T) {
 	run := s.runner()
 	name, host, _ := strings.Cut(run.Who, "@")
 	if name == "" || host == "" || run.Command != "quorate scale" || run.Version != "v1" {
-		t.Errorf("it would say %+v", run)
+		t.Errorf("got %+v", run)
 	}
 }

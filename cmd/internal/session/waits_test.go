@@ -57,7 +57,7 @@ waiting for DNS server ns1:53 to update 2 record sets in DNS zone bank.example.c
 		said := slices.Collect(strings.Lines(out.String()))
 		slices.Sort(said) // zones are asked for at once
 		if got := strings.Join(said, ""); got != want {
-			t.Errorf("it says\n%s\nwant\n%s", got, want)
+			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	})
 }

@@ -28,13 +28,13 @@ func TestStagesKeepToTheirShares(t *testing.T) {
 				took += test.Processor
 			}
 		}
-		assert.Assert(t, took <= s.Share, "the tests of %s take %d s of processor time, and have %d s: make one cheaper, or move its "+
+		assert.Assert(t, took <= s.Share, "the tests of %s take %d s of CPU time, with a budget of %d s: make one cheaper, or move its "+
 			"variants to make soak", s.Stage, took, s.Share)
 	}
 	for _, test := range c.Tests[:dear] {
-		assert.Assert(t, test.Why != "", "%s is among the dearest tests: say why it is worth %d s", test.Test, test.Processor)
+		assert.Assert(t, test.Why != "", "%s is among the most expensive tests: explain why it is worth %d s", test.Test, test.Processor)
 	}
-	assert.Assert(t, slices.IsSortedFunc(c.Tests, dearest), "the dearest tests come first")
+	assert.Assert(t, slices.IsSortedFunc(c.Tests, dearest), "the most expensive tests must come first")
 }
 
 // Each test with real parts has a line, and no other has.

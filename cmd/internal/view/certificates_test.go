@@ -31,11 +31,11 @@ func TestCertificatesThatEndSoon(t *testing.T) {
 		{Cluster: "none"}, state("late", issued.AddDate(0, 6, 0)), state("soon", issued),
 	})
 	if first == nil || first.Cluster != "soon" || !first.Expires.Equal(issued.Add(certificates.Lifetime)) {
-		t.Fatalf("the first to end is %+v", first)
+		t.Fatalf("the first to expire is %+v", first)
 	}
 	for before, told := range map[time.Duration]bool{31 * 24 * time.Hour: false, 29 * 24 * time.Hour: true, -time.Hour: true} {
 		if line := first.line(first.Expires.Add(-before)); (line != "") != told {
-			t.Errorf("%s before its end status says %q", before, line)
+			t.Errorf("%s before expiry, status shows %q", before, line)
 		}
 	}
 	missed := state("late", issued.AddDate(0, 6, 0))

@@ -26,7 +26,7 @@ func TestCredentials(t *testing.T) {
 	}
 	for _, want := range []string{`"format_version": "1.0"`, `"expires": "2027-02-20T00:00:00Z"`} {
 		if strings.Count(doc.String(), want) != 1 {
-			t.Errorf("not once %s in\n%s", want, doc.String())
+			t.Errorf("expected %s exactly once in\n%s", want, doc.String())
 		}
 	}
 }

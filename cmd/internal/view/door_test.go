@@ -65,7 +65,7 @@ func TestDoorLeavesJSONExact(t *testing.T) {
 	unsteered(t, out.String())
 	var got map[string]string
 	if err := json.Unmarshal(out.Bytes(), &got); err != nil || got[said] != said {
-		t.Errorf("%q came back as %q, %v", said, got, err)
+		t.Errorf("%q was decoded as %q, %v", said, got, err)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestTextOfOthersInARun(t *testing.T) {
 	}
 	shown := model.View().Content
 	if !strings.Contains(ansi.Strip(shown), "bank-0 said") || !strings.Contains(narration.String(), "bank-0 said") {
-		t.Errorf("what the command said is missing:\n%q\n%q", shown, narration.String())
+		t.Errorf("the command's output is missing:\n%q\n%q", shown, narration.String())
 	}
 	unsteered(t, shown)
 	p.End(errors.New("failed"))

@@ -20,10 +20,10 @@ func TestHelpFits(t *testing.T) {
 		}
 	}
 	if got, want := strings.Fields(out.String()), strings.Fields(text); strings.Join(got, " ") != strings.Join(want, " ") {
-		t.Errorf("other words:\n%s", out.String())
+		t.Errorf("wrapping changed the words:\n%s", out.String())
 	}
 	var plain strings.Builder
 	if Help(&plain, Style{}, text); plain.String() != text {
-		t.Error("a file gets other lines")
+		t.Error("help written to a file was rewrapped")
 	}
 }

@@ -24,9 +24,9 @@ func TestNotes(t *testing.T) {
 	}
 	if !strings.Contains(lines[0], "euw1") || !strings.Contains(lines[0], syscall.ECONNREFUSED.Error()) ||
 		strings.Contains(lines[0], "https") || len(lines[0]) > 100 {
-		t.Errorf("told as %q", lines[0])
+		t.Errorf("logged as %q", lines[0])
 	}
 	if strings.ContainsRune(out.String(), '\x1b') {
-		t.Errorf("a terminal obeys %q", out.String())
+		t.Errorf("unescaped control characters in %q", out.String())
 	}
 }

@@ -192,7 +192,7 @@ func TestNobodyElseBeginsALine(t *testing.T) {
 	words{seen, shown}.in("replication", reflect.ValueOf(&in.Replication).Elem())
 	words{seen, shown}.in("obstacles", reflect.ValueOf(&in.Obstacles).Elem())
 	if tried < 200 {
-		t.Errorf("only %d places were tried", tried)
+		t.Errorf("only %d fields were tested", tried)
 	}
 }
 
@@ -218,7 +218,7 @@ func TestNobodyElseBeginsALineAboutDisks(t *testing.T) {
 	words{map[string]bool{}, show}.in("claim", reflect.ValueOf(&state.Claims[0]).Elem())
 	words{map[string]bool{}, show}.in("problem", reflect.ValueOf(&heard[0].DatabaseProblem).Elem())
 	words{map[string]bool{}, show}.in("nodes", reflect.ValueOf(&heard[0].Nodes).Elem())
-	assert.Assert(t, shown >= 6, "forged words were shown in only %d places", shown)
+	assert.Assert(t, shown >= 6, "forged text was shown in only %d places", shown)
 }
 
 // A value that is longer than a comment may be is cut, so that there is room for the plan.

@@ -92,7 +92,7 @@ func TestPlanFitsTheTerminal(t *testing.T) {
 		Plan(&out, Style{Width: width}, p)
 		for line := range strings.Lines(out.String()) {
 			if n := len([]rune(strings.TrimRight(line, "\n"))); n > width {
-				t.Errorf("%d columns, and this takes %d: %s", width, n, line)
+				t.Errorf("width is %d columns, but this line takes %d: %s", width, n, line)
 			}
 		}
 		golden.Assert(t, out.String(), fmt.Sprintf("plan-%d.golden", width))

@@ -154,7 +154,7 @@ func TestWatchingTellsChanges(t *testing.T) {
 		}
 		w.Close()
 		if got := strings.Count(out.String(), "Updating: "); got != 2 {
-			t.Errorf("told %d times, want 2:\n%s", got, out.String())
+			t.Errorf("printed %d times, want 2:\n%s", got, out.String())
 		}
 	}
 }

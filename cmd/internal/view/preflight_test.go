@@ -39,7 +39,7 @@ func TestPreflightFitsTheTerminal(t *testing.T) {
 	}
 	golden.Assert(t, text, "preflight-80-columns.golden")
 	if style := (Style{Colour: true}); strings.Count(printed(t, style, found), long+"\n") != 1 {
-		t.Error("without a width a message is not in one line")
+		t.Error("a message is wrapped although no width is set")
 	}
 }
 

@@ -161,12 +161,14 @@ func TestWhatHelpsAVolume(t *testing.T) {
 		edit    func(*scene)
 		command string
 	}{
-		"infeasible":         {stage(regions.ResizeInfeasible, 1), apply},
-		"in use":             {stage(regions.ResizeInUse, 1), restart},
-		"just on the node":   {stage(regions.ResizeOnNode, 1), apply},
-		"long on the node":   {stage(regions.ResizeOnNode, 5), restart},
-		"as long as a run":   {func(s *scene) { stage(regions.ResizeOnNode, 2)(s); s.topology.Spec.Rollout.Timeout = "2m" }, restart},
-		"on no node":         {func(s *scene) { stage(regions.ResizeOnNode, 5)(s); s.observed[1].State.Pods[1].Node = "" }, apply},
+		"infeasible":                   {stage(regions.ResizeInfeasible, 1), apply},
+		"in use":                       {stage(regions.ResizeInUse, 1), restart},
+		"node resize just started":     {stage(regions.ResizeOnNode, 1), apply},
+		"node resize pending for long": {stage(regions.ResizeOnNode, 5), restart},
+		"as long as a run": {func(s *scene) { stage(regions.ResizeOnNode, 2)(s); s.topology.Spec.Rollout.Timeout = "2m" },
+			restart},
+		"on no node": {func(s *scene) { stage(regions.ResizeOnNode, 5)(s); s.observed[1].State.Pods[1].Node = "" },
+			apply},
 		"larger":             {func(s *scene) { s.volumes("5Gi", "standard") }, "quorate apply --new-volumes-only"},
 		"larger, and remade": {func(s *scene) { s.volumes("5Gi", "standard"); s.remade() }, all},
 		"class, and remade":  {func(s *scene) { s.volumes("10Gi", "fast"); s.remade() }, all},

@@ -16,7 +16,7 @@ func TestRangesThatAreNotSpreadAreNamed(t *testing.T) {
 		for _, rules := range [][]regions.Replication{nil, {usual}, {usual, fewer}, {usual, pinned}} {
 			text := weakestRule(regions.Kinds(append(rules, placing.Rule(5))))
 			if !strings.Contains(text, placing.String()) || len(rules) > 1 && !strings.Contains(text, rules[1].Of) {
-				t.Errorf("%+v beside %+v is counted with %q", placing, rules, text)
+				t.Errorf("%+v with %+v is counted with %q", placing, rules, text)
 			}
 		}
 	}

@@ -183,7 +183,7 @@ func TestStatesOfAStatus(t *testing.T) {
 		golden.Assert(t, out.String(), "status-"+name+".golden")
 	}
 	for _, code := range condition.Codes() {
-		assert.Assert(t, codes[code], "no scene shows the state %s", code)
+		assert.Assert(t, codes[code], "no scenario covers the state %s", code)
 	}
 }
 

@@ -71,7 +71,7 @@ func TestStatus(t *testing.T) {
 	s.Text(&out, Style{})
 	golden.Assert(t, out.String(), "status-at-3-am.golden")
 	if s.Exposure.Available() {
-		t.Errorf("with two of three replicas down or unseen a quorum is claimed: %v", s.Exposure)
+		t.Errorf("quorum is reported with two of three replicas down or unobserved: %v", s.Exposure)
 	}
 
 	out.Reset()
@@ -147,9 +147,9 @@ func TestRestorableRegions(t *testing.T) {
 	}
 	if got := NewStatus(topology, []planner.Observation{there, silent(other)}, time.Unix(1, 0)).Restorable(); len(got) != 1 ||
 		got[0] != "east" {
-		t.Errorf("%v can be brought back, want east", got)
+		t.Errorf("%v can be restored, want east", got)
 	}
 	if got := NewStatus(topology, []planner.Observation{silent(there), other}, time.Unix(1, 0)).Restorable(); len(got) != 0 {
-		t.Errorf("%v can be brought back, though nobody reaches it", got)
+		t.Errorf("%v can be restored although it is unreachable", got)
 	}
 }

@@ -13,10 +13,10 @@ func TestNothingIsClaimedUntilTheDatabaseHasToldOfItsCopies(t *testing.T) {
 	now, claim := pictureTime.Add(time.Minute), r.health.Exposure.String()
 	lines := func() string { return strings.Join(r.footing(Style{}, now), "\n") + "\n" + r.heartbeat(now) }
 	if got := strings.Count(lines(), claim); got != 2 {
-		t.Errorf("what is known is told %d times, want twice:\n%s", got, lines())
+		t.Errorf("fault tolerance is shown %d times, want twice:\n%s", got, lines())
 	}
 	r.health.Unsure = true
 	if strings.Contains(lines(), claim) {
-		t.Errorf("it is told although it is not known:\n%s", lines())
+		t.Errorf("fault tolerance is shown although it is unknown:\n%s", lines())
 	}
 }

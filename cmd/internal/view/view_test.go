@@ -92,7 +92,7 @@ func TestColour(t *testing.T) {
 	Plan(&plain, Style{}, samplePlan())
 	Plan(&coloured, Style{Colour: true}, samplePlan())
 	if strings.Contains(plain.String(), "\x1b") || !strings.Contains(coloured.String(), "\x1b[33m") {
-		t.Error("colours where none are wished, or none where they are")
+		t.Error("colour output does not match the setting")
 	}
 }
 

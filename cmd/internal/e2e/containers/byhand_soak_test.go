@@ -35,7 +35,7 @@ func TestByHand(t *testing.T) {
 		}
 	}
 	d.expect(0, "dns", "credentials")
-	eventually(t, "the members found each other and are ready", func() string { return d.unhealthy("ap1") + d.unready() })
+	eventually(t, "the members have discovered each other and are ready", func() string { return d.unhealthy("ap1") + d.unready() })
 	d.bookkeepingAlone()
 	d.isAsDeclared()
 	d.followsANewAddress()
@@ -84,7 +84,7 @@ func (d *deployment) bookkeepingAlone() {
 	bookkeeping := []planner.Kind{planner.KindNamespace, planner.KindApply, planner.KindPartition, planner.KindHook, planner.KindList}
 	for _, step := range plan.Steps {
 		if !slices.Contains(bookkeeping, step.Kind) {
-			d.t.Errorf("%s would change more than ownership, the hold and the records: %s", step.ID, step.Summary)
+			d.t.Errorf("%s would change more than ownership, the partition and the records: %s", step.ID, step.Summary)
 		}
 	}
 	d.apply()
@@ -116,7 +116,7 @@ func (d *deployment) followsANewAddress() {
 	if r := d.fleet.kubectl(d.t, "us1", "delete", "pod", "-n", d.settings.Name, d.pod()); r.Code != 0 {
 		d.t.Fatal(r.Stderr)
 	}
-	eventually(d.t, "the member is found at its new address", func() string {
+	eventually(d.t, "the member is reachable at its new address", func() string {
 		if now := d.address("us1"); now == "" || now == former {
 			return "its address is " + now
 		}

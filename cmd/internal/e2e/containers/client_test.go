@@ -99,9 +99,9 @@ func (c *client) writes(more int) {
 		return acknowledged
 	}
 	before := count()
-	eventually(c.t, "the client wrote on", func() string {
+	eventually(c.t, "the client has written more", func() string {
 		if now := count(); now < before+more {
-			return fmt.Sprintf("%d of %d more writes were acknowledged; it says %q", now-before, more, c.process.Output())
+			return fmt.Sprintf("%d of %d more writes were acknowledged; output: %q", now-before, more, c.process.Output())
 		}
 		return ""
 	})
@@ -114,7 +114,7 @@ func (c *client) leaves() []phase {
 		c.t.Fatal(err)
 	}
 	if code := c.process.Wait(); code != 0 {
-		c.t.Fatalf("the client ended with %d:\n%s", code, c.process.Output())
+		c.t.Fatalf("the client exited with %d:\n%s", code, c.process.Output())
 	}
 	return c.saw()
 }
@@ -123,7 +123,7 @@ func (c *client) leaves() []phase {
 func (c *client) saw() []phase {
 	c.t.Helper()
 	table := subprocess.Run(c.t, c.fleet.command("witness", "judge", c.log()))
-	c.t.Logf("what the client saw:\n%s%s", table.Stdout, table.Stderr)
+	c.t.Logf("client report:\n%s%s", table.Stdout, table.Stderr)
 	var phases []phase
 	judged := subprocess.Run(c.t, c.fleet.command("witness", "judge", c.log(), "--output", "json"))
 	if err := json.Unmarshal([]byte(judged.Stdout), &phases); err != nil {

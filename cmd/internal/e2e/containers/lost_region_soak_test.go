@@ -77,7 +77,7 @@ func (d *deployment) standsStillWithoutTwo(elsewhere *deployment, c *client) {
 	d.fleet.must(d.t, "start", "eu1")
 	elsewhere.apply()
 	if got := elsewhere.restarted()[before:]; len(got) > 0 {
-		d.t.Errorf("for a template that was taken back %v were restarted", got)
+		d.t.Errorf("%v were restarted for a reverted template", got)
 	}
 	elsewhere.expectEmpty()
 }

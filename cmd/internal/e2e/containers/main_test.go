@@ -48,7 +48,7 @@ func run(m *testing.M) int {
 func makeNslookup(dir string) error {
 	busybox, err := exec.LookPath("busybox")
 	if err != nil {
-		return fmt.Errorf("containers of tests have the nslookup of busybox: install busybox-static: %w", err)
+		return fmt.Errorf("test containers need nslookup from busybox: install busybox-static: %w", err)
 	}
 	program, err := os.ReadFile(busybox)
 	if err != nil {

@@ -27,7 +27,7 @@ func TestAStaticListFoundsAgain(t *testing.T) {
 		t.Fatal(r.Stderr)
 	}
 	d.losesTwoDisks()
-	eventually(t, "a second database answers, which knows nothing of the first", func() string {
+	eventually(t, "a second, separate database responds", func() string {
 		if r := d.etcdctl("eu1", "get", "/acknowledged"); r.Code != 0 || r.Stdout != "" {
 			return r.Stdout + r.Stderr
 		}

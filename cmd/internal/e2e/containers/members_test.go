@@ -73,7 +73,7 @@ func (d *deployment) replacesADisk(c *client, cluster, pod string) {
 	d.ranOn(before, replica)
 	d.isAsDeclared()
 	if id := d.members()[replica]; id == former[replica] {
-		d.t.Errorf("%s votes with an empty disk as member %s, which it was before", replica, id)
+		d.t.Errorf("%s votes with an empty volume under its previous member ID %s", replica, id)
 	}
 }
 
@@ -88,7 +88,7 @@ func (d *deployment) deletesDisk(cluster, pod string) {
 // staysOut waits until the etcd of a pod has ended because it is not on the list.
 func (d *deployment) staysOut(cluster, name string) {
 	d.t.Helper()
-	eventually(d.t, "the replica with an empty disk has ended", func() string {
+	eventually(d.t, "the replica with an empty volume has exited", func() string {
 		pods := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name)
 		pod, err := pods.Get(d.t.Context(), name, metav1.GetOptions{})
 		if err != nil {
@@ -99,7 +99,7 @@ func (d *deployment) staysOut(cluster, name string) {
 		})
 		log, _ := pods.GetLogs(name, &corev1.PodLogOptions{}).DoRaw(d.t.Context()) // there is none before it has run
 		if !failed || !strings.Contains(string(log), "couldn't find local name") {
-			return fmt.Sprintf("%s/%s is %s, and has ended: %t", cluster, name, pod.Status.Phase, failed)
+			return fmt.Sprintf("%s/%s is %s, exited: %t", cluster, name, pod.Status.Phase, failed)
 		}
 		return ""
 	})
@@ -129,7 +129,7 @@ func (d *deployment) ranOn(before map[string]string, ended ...string) {
 	now := d.processes()
 	for replica, process := range before {
 		if same := now[replica] == process; same == slices.Contains(ended, replica) {
-			d.t.Errorf("%s ran as %s, and now as %q; only %v should have ended", replica, process, now[replica], ended)
+			d.t.Errorf("%s ran as %s, and now as %q; only %v should have been terminated", replica, process, now[replica], ended)
 		}
 	}
 }
@@ -151,7 +151,7 @@ func (d *deployment) members() map[string]string {
 		pod, cluster, _ := strings.Cut(m.Name, ".")
 		out[cluster+"/"+pod] = fmt.Sprintf("%x", m.ID)
 		if m.IsLearner {
-			d.t.Errorf("%s does not vote", m.Name)
+			d.t.Errorf("%s is not a voter", m.Name)
 		}
 	}
 	return out

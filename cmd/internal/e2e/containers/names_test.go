@@ -117,7 +117,7 @@ func (d *deployment) verifiesFromInside() {
 			}
 		}
 	}
-	d.t.Logf("asked from inside:\n%s", d.expect(0, "dns", "verify", "--from-clusters", "--wait", "2m").Stdout)
+	d.t.Logf("queried from inside:\n%s", d.expect(0, "dns", "verify", "--from-clusters", "--wait", "2m").Stdout)
 }
 
 // writeBeacon replaces the topology by one of many small pods.
@@ -184,7 +184,7 @@ func (d *deployment) startObservers() {
 			}
 		}
 	})
-	eventually(d.t, "the observers have an answer for every name", func() string {
+	eventually(d.t, "the observers resolve every name", func() string {
 		if got, want := len(d.current()), len(names)*len(clusterNames); got < want {
 			return fmt.Sprintf("%d of %d", got, want)
 		}

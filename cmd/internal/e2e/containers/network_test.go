@@ -26,12 +26,12 @@ func TestNetworkFromInside(t *testing.T) {
 	ports := map[string]int{}
 	for _, p := range document.Paths {
 		if p.Error != "" || p.Micros <= 0 || p.From == p.To {
-			t.Errorf("a way that should be open: %+v", p)
+			t.Errorf("expected an open path: %+v", p)
 		}
 		ports[p.From+" to "+p.To]++
 	}
 	if len(ports) != len(clusterNames)*(len(clusterNames)-1) {
-		t.Errorf("ways between clusters: %v", ports)
+		t.Errorf("paths between clusters: %v", ports)
 	}
 	good := map[string]int{}
 	for _, f := range document.Findings {
@@ -40,18 +40,18 @@ func TestNetworkFromInside(t *testing.T) {
 		}
 	}
 	if good["network"] != len(clusterNames) || good["pod-dns"] != len(clusterNames) {
-		t.Errorf("network and names are good in %d and %d clusters:\n%s", good["network"], good["pod-dns"], out.Stdout)
+		t.Errorf("network and DNS checks pass in %d and %d clusters:\n%s", good["network"], good["pod-dns"], out.Stdout)
 	}
 	for _, cluster := range clusterNames {
 		jobs, err := d.fleet.clients[cluster].BatchV1().Jobs("").List(t.Context(),
 			metav1.ListOptions{LabelSelector: "quorate.dev/preflight"})
 		if err != nil || len(jobs.Items) > 0 {
-			t.Errorf("%s: the probe is there still: %v, %v", cluster, jobs.Items, err)
+			t.Errorf("%s: the probe Job still exists: %v, %v", cluster, jobs.Items, err)
 		}
 		pods, err := d.fleet.clients[cluster].CoreV1().Pods("").List(t.Context(),
 			metav1.ListOptions{LabelSelector: "quorate.dev/preflight"})
 		if err != nil || len(pods.Items) > 0 {
-			t.Errorf("%s: its pod is there still: %v, %v", cluster, pods.Items, err)
+			t.Errorf("%s: the probe pod still exists: %v, %v", cluster, pods.Items, err)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (d *deployment) connectAsAllowed() {
 	}
 	probe := append([]string{"probe", "reach"}, questions...)
 	for _, v := range visitors() {
-		eventually(d.t, v.name+" reaches what it may", func() string {
+		eventually(d.t, v.name+" reaches the allowed ports", func() string {
 			exec := []string{"exec", "-n", d.settings.Name, v.name, "-c", "quorate", "--", "/usr/local/bin/quorate"}
 			return misjudged(d.fleet.kubectl(d.t, v.cluster, append(exec, probe...)...), addresses, v.ports)
 		})

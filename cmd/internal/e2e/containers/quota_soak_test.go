@@ -20,7 +20,7 @@ func TestRoomAsStatusSays(t *testing.T) {
 	// The first page has the deletion, and the one after it the revision to compact to.
 	for _, typed := range [][]string{{"-- del "}, {"-- compact ", "-- defrag ", " disarm"}} {
 		var page string
-		eventually(t, "the status has the way out", func() string { // on a busy machine the database may answer too late
+		eventually(t, "status shows the recovery steps", func() string { // on a busy machine the database may answer too late
 			if page = d.expect(0, "status").Stdout; strings.Contains(page, typed[0]) {
 				return ""
 			}
@@ -31,10 +31,10 @@ func TestRoomAsStatusSays(t *testing.T) {
 		}
 	}
 	if !d.puts(0) || !d.puts(1) {
-		t.Error("it still takes no writes")
+		t.Error("the database still rejects writes")
 	}
 	if after := d.fullness(); after.Alarm != "" || after.Way.Field != "" {
-		t.Errorf("afterwards the status says %+v", after)
+		t.Errorf("status afterwards: %+v", after)
 	}
 }
 

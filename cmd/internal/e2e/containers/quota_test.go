@@ -21,16 +21,16 @@ func TestQuotaFullOfLiveData(t *testing.T) {
 
 	full := d.fullness()
 	if full.Alarm != "NOSPACE" || full.Way.Needs == "defragmentation" || full.Way.Field != "spec.dataQuota" {
-		t.Fatalf("the status says %+v", full)
+		t.Fatalf("status: %+v", full)
 	}
 	d.write(func(s *settings) { s.DataQuota = "16Mi" })
 	d.apply()
 
 	if !d.puts(keys) {
-		t.Error("it still takes no writes")
+		t.Error("the database still rejects writes")
 	}
 	if after := d.fullness(); after.Alarm != "" || after.Way.Field != "" {
-		t.Errorf("afterwards the status says %+v", after)
+		t.Errorf("status afterwards: %+v", after)
 	}
 	for _, cluster := range clusterNames {
 		got := d.etcdctl(cluster, "get", "--prefix", "live/", "--consistency=s").Stdout
@@ -79,7 +79,7 @@ func (d *deployment) fillsWithLiveData() (keys int) {
 			}
 		}
 	}
-	d.t.Fatal("the quota is not in force")
+	d.t.Fatal("the quota is not enforced")
 	return keys
 }
 
@@ -93,7 +93,7 @@ type fullness struct {
 func (d *deployment) fullness() fullness {
 	d.t.Helper()
 	var status struct{ Fullness *fullness }
-	eventually(d.t, "the status has the figures of all members", func() string { // on a busy machine they may come too late
+	eventually(d.t, "status reports the usage of all members", func() string { // on a busy machine they may come too late
 		r := subprocess.Run(d.t, d.command("status", "--output", "json"))
 		status.Fullness = nil
 		err := json.Unmarshal([]byte(r.Stdout), &status)

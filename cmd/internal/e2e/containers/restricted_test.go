@@ -63,7 +63,7 @@ func (d *deployment) leavesRootBehind(change func(*settings)) {
 	}
 	d.write(change)
 	if r := d.expect(12, "apply", "--auto-approve"); !strings.Contains(r.Stdout+r.Stderr, "pods-refused") {
-		d.t.Errorf("it is refused for something else:\n%s%s", r.Stdout, r.Stderr)
+		d.t.Errorf("refused for another reason:\n%s%s", r.Stdout, r.Stderr)
 	}
 	d.write(func(s *settings) { s.PodSecurity = "restricted" })
 	d.apply()
@@ -76,7 +76,7 @@ func (d *deployment) leavesRootBehind(change func(*settings)) {
 			d.t.Errorf("%s: the database does not run as user 1000: %v", cluster, user)
 		}
 		if r := d.etcdctl(cluster, "get", "--consistency=s", "--print-value-only", "/written-by"); strings.TrimSpace(r.Stdout) != "root" {
-			d.t.Errorf("%s: what was written before is %q %s", cluster, r.Stdout, r.Stderr)
+			d.t.Errorf("%s: the previously written value is %q %s", cluster, r.Stdout, r.Stderr)
 		}
 	}
 }

@@ -27,11 +27,11 @@ func (d *deployment) getsCertificates() *client {
 	d.write(func(s *settings) { s.Optional = false })
 	d.upgrades(c)
 	if r := d.etcdctl("us1", "member", "list"); strings.Contains(r.Stdout, "http://") {
-		d.t.Errorf("members are still looked for at their former addresses: %s", r.Stdout)
+		d.t.Errorf("members still use their previous addresses: %s", r.Stdout)
 	}
 	if r := d.fleet.kubectl(d.t, "us1", "exec", "-n", d.settings.Name, d.pod(), "--", "/usr/local/bin/etcdctl", "--command-timeout=3s",
 		"--endpoints=https://127.0.0.1:2379", "--insecure-skip-tls-verify", "get", "x"); r.Code == 0 {
-		d.t.Errorf("a client without a certificate was let in: %s", r.Stdout)
+		d.t.Errorf("a client without a certificate was accepted: %s", r.Stdout)
 	}
 	return c
 }

@@ -70,7 +70,7 @@ func install(t *testing.T, namespace string, f form, replicas []int) *spreading 
 	eventually(t, "all three are healthy", func() string {
 		r := s.fleet.kubectl(t, "eu1", s.inPod("endpoint", "health", "--cluster")...)
 		if said := r.Stdout + r.Stderr; strings.Count(said, " is healthy") != 3 {
-			return "they say: " + said
+			return "output: " + said
 		}
 		return ""
 	})
@@ -114,7 +114,7 @@ func (s *spreading) identity(cluster string) (string, map[string]string) {
 	members := map[string]string{}
 	for _, m := range list.Members {
 		members[m.ID.String()] = strings.Join(m.PeerURLs, ",")
-		assert.Check(s.t, !m.IsLearner, "%v does not vote", m.PeerURLs)
+		assert.Check(s.t, !m.IsLearner, "%v is not a voter", m.PeerURLs)
 	}
 	assert.Assert(s.t, list.Header.ID != "")
 	return list.Header.ID.String(), members
@@ -143,7 +143,7 @@ func (s *spreading) quorate(args ...string) subprocess.Result {
 	s.t.Helper()
 	began := time.Now()
 	r := subprocess.Run(s.t, s.command(args...))
-	s.t.Logf("quorate %s ended with %d after %s:\n%s%s", args[0], r.Code, time.Since(began).Round(time.Second), r.Stdout, r.Stderr)
+	s.t.Logf("quorate %s exited with %d after %s:\n%s%s", args[0], r.Code, time.Since(began).Round(time.Second), r.Stdout, r.Stderr)
 	return r
 }
 

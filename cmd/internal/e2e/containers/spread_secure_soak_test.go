@@ -48,7 +48,7 @@ func TestCertificatesAfterSpreading(t *testing.T) {
 	s.writeTLS(tls)
 	s.appliesUnderAClient("certificates are required")
 	if r := s.fleet.kubectl(t, "us1", s.inPod("--command-timeout=3s", "get", "before")...); r.Code == 0 {
-		t.Errorf("a client without a certificate was let in: %s", r.Stdout)
+		t.Errorf("a client without a certificate was accepted: %s", r.Stdout)
 	}
 	const in = "/etc/quorate/certificates/"
 	s.connection = []string{"--cacert=" + in + "ca.crt", "--cert=" + in + "client.root.crt", "--key=" + in + "client.root.key"}
@@ -91,7 +91,7 @@ func TestSpreadWithCertificates(t *testing.T) {
 		s.secret(ca, cluster, "peer", "etcd-0"+in)
 	}
 	s.kubectl("eu1", "annotate", "pods", "--all", "example.com/renewed=1") // the kubelet brings the Secrets at once then
-	eventually(t, "the members show the new certificates", func() string { return strings.Join(s.refusals(), ", ") })
+	eventually(t, "the members present the new certificates", func() string { return strings.Join(s.refusals(), ", ") })
 	s.appliesUnderAClient("spread")
 	s.isTheSame("us1", id, members)
 	s.outlivesTheFirstRegion()

@@ -67,7 +67,7 @@ func (s *spreading) stopsWithoutNames() {
 		}
 	}
 	if r.Code == 0 || last != "reach" {
-		s.t.Fatalf("the run ended with %d at step %q, want that it fails at reach", r.Code, last)
+		s.t.Fatalf("the run exited with %d at step %q, want a failure at step reach", r.Code, last)
 	}
 	s.hurry(s.file(), "5m")
 	s.mayLoseARegion(false)
@@ -135,7 +135,7 @@ func (s *spreading) mayLoseARegion(want bool) {
 	assert.NilError(s.t, json.Unmarshal([]byte(s.expect(0, "status", "--output", "json").Stdout), &status))
 	s.t.Log("status:", status.Sentence)
 	if got := status.Exposure.Survives[regions.FailureRegion]; got != want {
-		s.t.Errorf("status says that a region may be lost: %t, want %t", got, want)
+		s.t.Errorf("status reports region fault tolerance: %t, want %t", got, want)
 	}
 }
 

@@ -113,7 +113,7 @@ func (d *deployment) installs() {
 	_, id, _ := strings.Cut(status, `"cluster_id":`)
 	id, _, _ = strings.Cut(id, ",")
 	if id == "" || !slices.ContainsFunc(mapValues(record.Data), func(v string) bool { return strings.Contains(v, id) }) {
-		d.t.Errorf("the database's ID %s is not on record: %v", id, record.Data)
+		d.t.Errorf("the database ID %s is not recorded: %v", id, record.Data)
 	}
 	d.expectEmpty()
 }
@@ -140,7 +140,7 @@ func (d *deployment) upgrades(c *client) {
 	d.holdsWithoutARegion(c, run)
 	c.begins("the upgrade goes on")
 	if code := run.Wait(); code != 0 {
-		d.t.Fatalf("the run ended with %d after the region was back:\n%s", code, run.Output())
+		d.t.Fatalf("the run exited with %d after the region recovered:\n%s", code, run.Output())
 	}
 	recorded.Close()
 	order := recorded.Judge(d.t, d.journals()[before:])
@@ -163,7 +163,7 @@ func (d *deployment) holdsWithoutARegion(c *client, run *subprocess.Process) {
 	run.WaitFor(d.t, "Soak for 6s", "ap1")
 	c.writes(100)
 	if run.Ended() {
-		d.t.Fatalf("the run did not hold:\n%s", run.Output())
+		d.t.Fatalf("the run did not wait:\n%s", run.Output())
 	}
 	d.fleet.must(d.t, "start", "ap1")
 	eventually(d.t, "the region is back", func() string { return d.unhealthy("eu1") })
@@ -178,12 +178,12 @@ func (d *deployment) saysWhenARegionMayBeLost() {
 		case step.Disruptive():
 			restarts++
 			if step.Exposure == nil || step.Exposure.Survives["region"] || step.Exposure.Survives["node"] {
-				d.t.Errorf("%s: exposure %v, want that nothing more may be lost", step.ID, step.Exposure)
+				d.t.Errorf("%s: %v, want no further failure tolerated", step.ID, step.Exposure)
 			}
 		case step.Kind == "soak":
 			pauses++
 			if step.Exposure == nil || !step.Exposure.Survives["region"] {
-				d.t.Errorf("%s: exposure %v, want that a region may be lost", step.ID, step.Exposure)
+				d.t.Errorf("%s: %v, want the loss of a region tolerated", step.ID, step.Exposure)
 			}
 		}
 	}
@@ -198,7 +198,7 @@ func (d *deployment) losesItsLeader(c *client) {
 	c.begins("the leader is killed")
 	leader := d.leader()
 	if leader == "" {
-		d.t.Fatal("no member leads")
+		d.t.Fatal("no member is the leader")
 	}
 	if r := d.fleet.kubectl(d.t, leader, "delete", "pod", "-n", d.settings.Name, d.pod(), "--grace-period=0", "--force"); r.Code != 0 {
 		d.t.Fatal(r.Stderr)
@@ -223,7 +223,7 @@ func (d *deployment) isCutOff(c *client) {
 		return ""
 	})
 	if r := d.etcdctl("ap1", "put", "/minority", "must-not-be"); r.Code == 0 {
-		d.t.Errorf("the minority took a write: %s", r.Stdout)
+		d.t.Errorf("the minority accepted a write: %s", r.Stdout)
 	}
 	address := d.address("ap1")
 	if r := d.fleet.kubectl(d.t, "ap1", "delete", "pod", "-n", d.settings.Name, d.pod()); r.Code != 0 {
@@ -239,10 +239,10 @@ func (d *deployment) isCutOff(c *client) {
 	c.begins("healed")
 	healed := time.Now()
 	d.fleet.must(d.t, "heal")
-	eventually(d.t, "the region is back by name", func() string { return d.unhealthy("eu1") + d.unhealthy("ap1") })
-	d.t.Logf("the region was whole %s after it was healed", time.Since(healed).Round(100*time.Millisecond))
+	eventually(d.t, "the region is reachable by DNS name", func() string { return d.unhealthy("eu1") + d.unhealthy("ap1") })
+	d.t.Logf("the region recovered %s after the partition healed", time.Since(healed).Round(100*time.Millisecond))
 	if r := d.etcdctl("ap1", "get", "/minority"); r.Code != 0 || r.Stdout != "" {
-		d.t.Errorf("what the minority was asked to write: %q %s", r.Stdout, r.Stderr)
+		d.t.Errorf("the value written to the minority: %q %s", r.Stdout, r.Stderr)
 	}
 }
 

@@ -61,7 +61,7 @@ func TestJudge(t *testing.T) {
 			order:   []string{"use1/db-1"},
 			flaws:   []string{"usw1/db-0"},
 		},
-		"on no picture of a cluster": {
+		"in no cluster snapshot": {
 			use1: up, usw1: up,
 			entries: []journal.Entry{intended("use1/partition/db-1", "5", "")},
 			order:   []string{"use1/db-1"},
@@ -71,24 +71,24 @@ func TestJudge(t *testing.T) {
 			use1: slices.Concat(up, []Event{{Version: 10, Pod: "db-1"}, {Version: 11, Pod: "db-0"}}), usw1: up,
 			flaws: []string{"use1: 2 "},
 		},
-		"a member is ended while another is down": {
+		"a member is terminated while another is down": {
 			use1: slices.Concat(up, restart(20, "db-1")[:1]), usw1: slices.Concat(up, restart(7, "db-0")),
 			entries: []journal.Entry{intended("use1/remove/db-1", "5", "5"), intended("use1/shrink/db-1", "5", "7")},
 			order:   []string{"use1/db-1"},
 			flaws:   []string{"usw1/db-0"},
 		},
-		"one that has left is not down": {
+		"a removed member is not down": {
 			use1: slices.Concat(up, []Event{{Version: 10, Pod: "db-1", Gone: true}}, restart(20, "db-0")), usw1: up,
 			entries: []journal.Entry{intended("use1/shrink/db-1", "5", "5"), intended("use1/disk/db-0", "15", "5")},
 			order:   []string{"use1/db-1", "use1/db-0"},
 		},
-		"one whose pod is merely gone is": {
+		"a member without a pod is down": {
 			use1: slices.Concat(up, []Event{{Version: 10, Pod: "db-1", Gone: true}}), usw1: up,
 			entries: []journal.Entry{intended("usw1/disk/db-0", "15", "5")},
 			order:   []string{"usw1/db-0"},
 			flaws:   []string{"use1/db-1"},
 		},
-		"other steps are no moves": {
+		"other steps are not disruptions": {
 			use1: up, usw1: up,
 			entries: []journal.Entry{
 				{Event: journal.StepIntended, Kind: "apply", Step: "use1/apply"}, intended("use1/partition/hold/db", "", ""),
@@ -102,11 +102,11 @@ func TestJudge(t *testing.T) {
 				t.Errorf("order %v, want %v", order, test.order)
 			}
 			if len(v.said) != len(test.flaws) {
-				t.Fatalf("flaws %q, want %q", v.said, test.flaws)
+				t.Fatalf("violations %q, want %q", v.said, test.flaws)
 			}
 			for i, flaw := range test.flaws {
 				if !strings.Contains(v.said[i], flaw) {
-					t.Errorf("flaw %q, want %q", v.said[i], flaw)
+					t.Errorf("violation %q, want %q", v.said[i], flaw)
 				}
 			}
 		})

@@ -24,7 +24,7 @@ func TestOutputOfAFailureHasItsStandardError(t *testing.T) {
 		t.Errorf("%q, %v", out, err)
 	}
 	if _, err := Output(shell(t, "echo why >&2; exit 1")); err == nil || !strings.Contains(err.Error(), "why") {
-		t.Errorf("%v does not say why", err)
+		t.Errorf("%v lacks the standard error output", err)
 	}
 }
 
@@ -34,13 +34,13 @@ func TestWaitForReadsWhileTheProgramRuns(t *testing.T) {
 		`trap 'echo caught; exit 14' TERM; echo plan text; echo 'port 5300'; echo begun >&2; while :; do sleep 0.05; done`))
 	p.WaitFor(t, "plan", "begun")
 	if port := p.Find(t, regexp.MustCompile(`port (\d+)`)); port != "5300" || p.Ended() {
-		t.Errorf("port %q, ended: %v", port, p.Ended())
+		t.Errorf("port %q, exited: %v", port, p.Ended())
 	}
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	if code := p.Wait(); code != 14 || !p.Ended() || !strings.Contains(p.Output(), "caught") {
-		t.Errorf("exit %d, said %q", code, p.Output())
+		t.Errorf("exit %d, output %q", code, p.Output())
 	}
 }
 

@@ -54,20 +54,20 @@ func TestChoose(t *testing.T) {
 		want    string // none if it fits nowhere
 		because string
 	}{
-		"the first": {pod: replica(""), want: "a1"},
-		"the zone that has none; one that is lost does not count": {running: []*corev1.Pod{replica("a1")}, pod: replica(""), want: "b1"},
-		"a node of its own": {running: []*corev1.Pod{replica("a1"), replica("b1")}, pod: replica(""), want: "a2"},
-		"where its volume is": {
+		"the first":                            {pod: replica(""), want: "a1"},
+		"the empty zone, ignoring a lost zone": {running: []*corev1.Pod{replica("a1")}, pod: replica(""), want: "b1"},
+		"a dedicated node":                     {running: []*corev1.Pod{replica("a1"), replica("b1")}, pod: replica(""), want: "a2"},
+		"the location of its volume": {
 			running: []*corev1.Pod{replica("b1")}, pod: replica(""), volumes: []*corev1.PersistentVolume{volumeIn("b")}, want: "b2",
 		},
-		"where it asks to be": {pod: selective, want: "b2"},
+		"the requested location": {pod: selective, want: "b2"},
 		"its volume's zone is lost": {
 			pod: replica(""), volumes: []*corev1.PersistentVolume{volumeIn("c")}, because: "PersistentVolume",
 		},
-		"all nodes have one": {
+		"every node has a replica": {
 			running: []*corev1.Pod{replica("a1"), replica("a2"), replica("b1"), replica("b2")}, pod: replica(""), because: "anti-affinity",
 		},
-		"another's pods are no reason to move": {
+		"unrelated pods are ignored": {
 			running: []*corev1.Pod{{Spec: corev1.PodSpec{NodeName: "b1"}}}, pod: replica(""), want: "a1",
 		},
 	} {

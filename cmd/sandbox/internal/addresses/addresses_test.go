@@ -24,7 +24,7 @@ func TestNothingOfASandboxOverlaps(t *testing.T) {
 		}
 		for a, network := range networks {
 			if network != network.Masked() || !plan.Block().Contains(network.Addr()) {
-				t.Errorf("%s is no network of %s", network, plan.Block())
+				t.Errorf("%s is not a subnet of %s", network, plan.Block())
 			}
 			for _, other := range networks[:a] {
 				if network.Overlaps(other) {
@@ -68,7 +68,7 @@ func TestAClustersPartsLieInItsNetworks(t *testing.T) {
 			t.Errorf("hosts of cluster %d are not in %s", c, hosts)
 		}
 		if hosts.Contains(plan.Bridge()) || hosts.Contains(plan.Outside(0)) {
-			t.Errorf("%s holds others", hosts)
+			t.Errorf("%s contains other hosts", hosts)
 		}
 		if !plan.Services(c).Contains(plan.DNS(c)) || !plan.Services(c).Contains(plan.APIService(c)) {
 			t.Errorf("services of cluster %d are not in %s", c, plan.Services(c))
@@ -87,7 +87,7 @@ func TestTwins(t *testing.T) {
 	} {
 		got := plan.Networks(network)
 		if len(got) != 2 || got[0] != network || got[1].String() != want {
-			t.Errorf("%s has the twin %v, want %s", network, got, want)
+			t.Errorf("the IPv6 counterpart of %s is %v, want %s", network, got, want)
 		}
 	}
 }

@@ -84,15 +84,15 @@ func TestTheProtocol(t *testing.T) {
 	asked := Change{Cluster: "use1", StartDelay: new(2 * time.Second)}
 	settings, err := client.Change(ctx, asked)
 	if err != nil || settings.Of("use1").Start != 2*time.Second || !reflect.DeepEqual(player.changes, []Change{asked}) {
-		t.Errorf("change: %+v, %v; the player saw %+v", settings, err, player.changes)
+		t.Errorf("change: %+v, %v; the simulator saw %+v", settings, err, player.changes)
 	}
 	client.Token = "guess"
 	_, err = client.State(ctx)
 	if refused, ok := errors.AsType[Refused](err); !ok || refused.Status != http.StatusUnauthorized {
-		t.Errorf("a wrong token was answered %v", err)
+		t.Errorf("wrong token: got %v", err)
 	}
 	server.Close()
 	if _, err := client.State(ctx); err == nil || !strings.Contains(err.Error(), "sandbox up") {
-		t.Errorf("a player that is not there: %v", err)
+		t.Errorf("simulator not running: %v", err)
 	}
 }

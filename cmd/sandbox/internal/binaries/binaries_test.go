@@ -42,7 +42,7 @@ func TestTheKeyFollowsTheSources(t *testing.T) {
 		t.Errorf("other sources gave the same directory %v (%v)", other, err)
 	}
 	if _, err := Locate("/cache", fstest.MapFS{}); err == nil {
-		t.Error("missing sources are no error")
+		t.Error("expected an error for missing sources")
 	}
 }
 
@@ -121,10 +121,10 @@ func TestAFailedBuildSaysWhyAndLeavesNothing(t *testing.T) {
 	var narration strings.Builder
 	set, err := Ensure(context.Background(), cache, testSources(), &narration)
 	if err == nil || !strings.Contains(err.Error(), "it does not compile") {
-		t.Errorf("the compiler's word is missing: %v", err)
+		t.Errorf("the compiler output is missing: %v", err)
 	}
 	if !strings.Contains(narration.String(), controlPlane().duration) {
-		t.Errorf("it was not said how long a build takes: %q", narration.String())
+		t.Errorf("the build duration was not announced: %q", narration.String())
 	}
 	entries, err := os.ReadDir(filepath.Dir(set.Dir))
 	if err != nil || len(entries) != 0 {
@@ -150,11 +150,11 @@ func TestTheDemoBuildsLessUnlessAllIsThere(t *testing.T) {
 	made := builds(t, calls)
 	again, err := EnsureLight(t.Context(), cache, testSources(), io.Discard)
 	if err != nil || again != whole || again == light || len(builds(t, calls)) != len(made) {
-		t.Errorf("with the whole control plane at %s the demo would run %s, %v", whole.Dir, again.Dir, err)
+		t.Errorf("with the full control plane at %s, the demo would run %s, %v", whole.Dir, again.Dir, err)
 	}
 	for _, flag := range quickly() {
 		if !strings.Contains(made[0], flag) || !strings.Contains(made[1], flag) {
-			t.Errorf("both are compiled with %s, so that what they share is compiled once: %q", flag, made[:2])
+			t.Errorf("both must be compiled with %s, so that shared packages are compiled once: %q", flag, made[:2])
 		}
 	}
 }
@@ -170,10 +170,10 @@ func TestABuildSaysHowFarItIs(t *testing.T) {
 	fmt.Fprint(p, "# example.com/broken\nbroken.go:1:2: it does not com")
 	fmt.Fprint(p, "pile\n")
 	if got := narration.String(); got != "sandbox: building it: 15 of 40 packages\nsandbox: building it: 30 of 40 packages\n" {
-		t.Errorf("it said %q", got)
+		t.Errorf("output: %q", got)
 	}
 	if got := p.String(); got != "# example.com/broken\nbroken.go:1:2: it does not compile" {
-		t.Errorf("of the error it kept %q", got)
+		t.Errorf("retained error output: %q", got)
 	}
 }
 

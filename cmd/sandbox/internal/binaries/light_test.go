@@ -18,10 +18,10 @@ func TestTheDemoHasItsControllersAndIsLight(t *testing.T) {
 	light, whole := packages("controlplane/light"), packages("controlplane")
 	for _, controller := range []string{"job", "cronjob", "ttlafterfinished", "resourcequota"} { // of drills, probes and schedules
 		if !strings.Contains(light, "\nk8s.io/kubernetes/pkg/controller/"+controller+"\n") {
-			t.Errorf("it has no controller %s", controller)
+			t.Errorf("controller %s is missing", controller)
 		}
 	}
 	if few, all := strings.Count(light, "\n"), strings.Count(whole, "\n"); all-few < 500 {
-		t.Errorf("it has %d packages, and the whole has %d", few, all)
+		t.Errorf("the demo has %d packages, the full build %d", few, all)
 	}
 }

@@ -41,7 +41,7 @@ func TestFindOlder(t *testing.T) {
 	for _, asked := range []string{"v1", "v1.3", "v1.35.4", "1.35.3", "v1.28", "latest"} {
 		got, err := FindOlder(asked)
 		if err == nil {
-			t.Errorf("%q was taken for %q", asked, got)
+			t.Errorf("%q was resolved to %q", asked, got)
 			continue
 		}
 		for _, version := range append(OlderKubernetes(), KubernetesVersion) {

@@ -77,7 +77,7 @@ func TestRemoveGoesFromTheBottomUp(t *testing.T) {
 		t.Errorf("%s is left: %v", root, err)
 	}
 	if err := removeWaiting(t.Context(), root); err != nil {
-		t.Errorf("what is not there: %v", err)
+		t.Errorf("nonexistent cgroup: %v", err)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestRemoveGivesUpWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if err := removeWaiting(ctx, root); err == nil {
-		t.Error("it did not say that a cgroup is left")
+		t.Error("the leftover cgroup was not reported")
 	}
 }
 

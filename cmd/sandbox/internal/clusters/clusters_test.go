@@ -176,7 +176,7 @@ func TestDownEndsASandboxOfAFormerVersion(t *testing.T) {
 	select {
 	case <-gone:
 	case <-time.After(10 * time.Second):
-		t.Error("a process of the former version goes on")
+		t.Error("a process of the previous version is still running")
 	}
 	if m.Dir.Exists() {
 		t.Error("its directory is left")
@@ -202,7 +202,7 @@ func TestControllersProveThatTheyWork(t *testing.T) {
 				return false, nil, nil
 			})
 			if err := waitControllers(ctx, client, "usw1"); (err == nil) != works {
-				t.Errorf("got %v after %d looks", err, looks)
+				t.Errorf("got %v after %d polls", err, looks)
 			}
 		})
 	}

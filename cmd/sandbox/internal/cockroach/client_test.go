@@ -65,7 +65,7 @@ func TestCommands(t *testing.T) {
 			[]string{"sql", "--insecure", host, "--execute=CREATE USER root"},
 			Result{Stderr: "ERROR: a role/user named root already exists\nSQLSTATE: 42710\nFailed running \"sql\"\n", Code: 1},
 		},
-		"a name that nobody has": {
+		"an unknown host name": {
 			true,
 			[]string{"init", "--insecure", "--host", "nobody:1"},
 			Result{Stderr: cannotReach + "dial tcp: lookup nobody: no such host\nFailed running \"init\"\n", Code: 1},
@@ -93,7 +93,7 @@ func TestCommands(t *testing.T) {
 		"node ls as a table": {
 			false, []string{"node", "ls", "--insecure", "--format=table"}, Result{Stdout: "  id \n-----\n  1  \n  2  \n  3  \n(3 rows)\n"},
 		},
-		"a statement that is not played": {
+		"an unsupported statement": {
 			false,
 			[]string{"sql", "--insecure", "-e", "SELECT 1; DROP TABLE x"},
 			Result{
@@ -109,12 +109,12 @@ func TestCommands(t *testing.T) {
 					"status\"\n", Code: 1,
 			},
 		},
-		"a flag that is not there": {
+		"an unknown flag": {
 			false,
 			[]string{"init", "--nonsense"},
 			Result{Stderr: "ERROR: unknown flag: --nonsense\nFailed running \"init\"\n", Code: 1},
 		},
-		"a command that is not played": {
+		"an unsupported command": {
 			false,
 			[]string{"debug", "zip", "--insecure"},
 			Result{
@@ -127,7 +127,7 @@ func TestCommands(t *testing.T) {
 				Stderr: "ERROR: the sandbox's simulated database does not support the command \"\"\nFailed running \"\"\n", Code: 1,
 			},
 		},
-		"a format that is not played": {
+		"an unsupported format": {
 			false,
 			[]string{"node", "ls", "--insecure", "--format=html"},
 			Result{
@@ -182,10 +182,10 @@ func TestWithoutAQuorumSQLDoesNotAnswer(t *testing.T) {
 func TestOnlyInitChangesTheWorld(t *testing.T) {
 	client := &Client{World: world(t, false), PodUID: "bank-0-uid", Now: now, NewID: newID}
 	if client.Run([]string{"node", "ls", "--insecure"}); client.Changed {
-		t.Error("node ls changed the world")
+		t.Error("node ls changed the state")
 	}
 	if client.Run([]string{"init", "--insecure"}); !client.Changed {
-		t.Error("init is not noted as a change")
+		t.Error("init is not recorded as a change")
 	}
 }
 
@@ -210,11 +210,11 @@ func TestFinalization(t *testing.T) {
 	run("SET CLUSTER SETTING cluster.auto_upgrade.enabled = false")
 	upgrade("v26.2.0")
 	if got := version(); got != "25.4" {
-		t.Errorf("it went to %s by itself", got)
+		t.Errorf("upgraded to %s automatically", got)
 	}
 	run("SET CLUSTER SETTING cluster.preserve_downgrade_option = '25.4'")
 	if got := run("SET CLUSTER SETTING version = '26.2'"); got.Code == 0 {
-		t.Error("it was finalized in spite of preserve_downgrade_option")
+		t.Error("finalized despite preserve_downgrade_option")
 	}
 	run("RESET CLUSTER SETTING cluster.preserve_downgrade_option")
 	if got := run("SET CLUSTER SETTING version = '26.2'"); got.Code != 0 || version() != "26.2" {
@@ -224,10 +224,10 @@ func TestFinalization(t *testing.T) {
 	run("SET CLUSTER SETTING diagnostics.reporting.enabled = false")
 	upgrade("v26.4.0")
 	if got := version(); got != "26.2" {
-		t.Errorf("it went to %s without telemetry", got)
+		t.Errorf("upgraded to %s without telemetry", got)
 	}
 	run("SET CLUSTER SETTING diagnostics.reporting.enabled = true")
 	if got := version(); got != "26.4" {
-		t.Errorf("it stays at %s", got)
+		t.Errorf("the version is still %s", got)
 	}
 }

@@ -69,7 +69,7 @@ func TestNodesLeaveOnceTheCommandFindsThemEmpty(t *testing.T) {
 	}
 	want(t, cells(t, c.node("decommission 4 5 --wait=none"), "replicas", "membership"), "52 decommissioning", "52 decommissioning")
 	if c.World.Ready("bank-3-uid", c.Now) || !c.World.Ready("bank-2-uid", c.Now) {
-		t.Error("exactly the nodes that leave should not be ready")
+		t.Error("expected exactly the decommissioning nodes to be unready")
 	}
 	c.Now = c.Now.Add(30 * time.Second)
 	c.node("decommission 4 5 --wait=none")
@@ -88,11 +88,11 @@ func TestNodesLeaveOnceTheCommandFindsThemEmpty(t *testing.T) {
 	c.World.Start(replica(4), c.Now, c.Now, newID)
 	c.World.Settle(c.Now)
 	if c.World.Ready("bank-4-uid", c.Now) || c.node("ls --host=bank-4").Code == 0 {
-		t.Error("the disk of a decommissioned node came back")
+		t.Error("the disk of a decommissioned node rejoined")
 	}
 	c.World.Stop("bank-2-uid", c.Now)
 	if !c.World.Ready("bank-0-uid", c.Now) {
-		t.Error("two of three have no quorum: those that have left still count")
+		t.Error("two of three have no quorum: decommissioned nodes still count")
 	}
 }
 
@@ -102,13 +102,13 @@ func TestChecksBeforeADecommission(t *testing.T) {
 		down, leave   string
 		code          int
 	}{
-		"three stay":                            {nodes: 4, leave: "4"},
-		"two would stay":                        {nodes: 4, leave: "3 4", code: 1},
-		"one of the three that stay is down":    {nodes: 4, down: "bank-1-uid", leave: "4", code: 1},
-		"the one that leaves is down":           {nodes: 4, down: "bank-3-uid", leave: "4"},
-		"five voters make do with three nodes":  {nodes: 5, voters: 5, leave: "5"},
-		"five voters and five nodes, one down":  {nodes: 6, voters: 5, down: "bank-1-uid", leave: "6", code: 1},
-		"a node of which nobody has ever heard": {nodes: 4, leave: "4 9", code: 1},
+		"three remain":     {nodes: 4, leave: "4"},
+		"two would remain": {nodes: 4, leave: "3 4", code: 1},
+		"one of the three remaining nodes is down": {nodes: 4, down: "bank-1-uid", leave: "4", code: 1},
+		"the decommissioning node is down":         {nodes: 4, down: "bank-3-uid", leave: "4"},
+		"five voters on three nodes":               {nodes: 5, voters: 5, leave: "5"},
+		"five voters and five nodes, one down":     {nodes: 6, voters: 5, down: "bank-1-uid", leave: "6", code: 1},
+		"an unknown node":                          {nodes: 4, leave: "4 9", code: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := running(t, test.nodes)
@@ -130,7 +130,7 @@ func TestOnlyANodeThatIsStillLeavingIsRecommissioned(t *testing.T) {
 	c.node("decommission 5 --wait=none")
 	want(t, cells(t, c.node("recommission 3 4"), "membership"), "active", "active")
 	if !c.World.Ready("bank-3-uid", c.Now) {
-		t.Error("it is not ready again")
+		t.Error("the recommissioned node is not ready")
 	}
 	if got := c.node("recommission 5"); got.Code != 1 {
 		t.Errorf("%+v", got)

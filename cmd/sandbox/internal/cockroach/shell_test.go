@@ -22,7 +22,7 @@ func TestShell(t *testing.T) {
 			"selecx\x7ft 1;\rdrop it;\r\\q\r", "sql> ",
 			"sql> selecx\b \bt 1;\r\n<select 1;>\r\nsql> drop it;\r\nERROR: no\r\nsql> \\q\r\n", 0,
 		},
-		"somebody who goes": {"select\r\x03\x04", "sql> ", "sql> select\r\n  -> ^C\r\n  -> \r\n<select>\r\n", 0},
+		"the user disconnects": {"select\r\x03\x04", "sql> ", "sql> select\r\n  -> ^C\r\n  -> \r\n<select>\r\n", 0},
 	} {
 		var out strings.Builder
 		result, err := Shell{In: strings.NewReader(c.typed), Out: &out, Prompt: c.prompt, Answer: answer}.Run()

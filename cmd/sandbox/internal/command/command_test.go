@@ -103,14 +103,14 @@ func TestASandboxOfAnotherShapeIsLeftAlone(t *testing.T) {
 	for _, asked := range []bool{true, false} {
 		again, err := describe(asked, "r1", "r2")
 		if err != nil || !reflect.DeepEqual(again, first) {
-			t.Errorf("asked again: %+v, %v", again, err)
+			t.Errorf("second request: %+v, %v", again, err)
 		}
 	}
 	if again, err := describe(false, "other"); err != nil || !reflect.DeepEqual(again, first) {
-		t.Errorf("with nothing asked for, the existing one is meant: %v", err)
+		t.Errorf("an empty request should select the existing sandbox: %v", err)
 	}
 	if _, err := describe(true, "other"); err == nil || !strings.Contains(err.Error(), "sandbox down --name s") {
-		t.Errorf("another shape: %v", err)
+		t.Errorf("different configuration: %v", err)
 	}
 	if err := os.WriteFile(a.dir.SpecFile(), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
@@ -142,12 +142,12 @@ func TestTheVersionOfKubernetes(t *testing.T) {
 		asked  bool
 		reason string
 	}{
-		{upFlags{}, "", false, "nothing asked"},
+		{upFlags{}, "", false, "no version requested"},
 		{upFlags{kubernetes: "v1.35"}, "v1.35.3", true, "a series"},
 		{upFlags{kubernetes: "v1.35.3"}, "v1.35.3", true, "a version"},
 		{upFlags{kubernetes: binaries.KubernetesVersion}, "", true, "the newest version"},
 		{upFlags{config: file}, "v1.35.3", true, "a file"},
-		{upFlags{config: file, kubernetes: binaries.KubernetesVersion}, "", true, "another one than in the file"},
+		{upFlags{config: file, kubernetes: binaries.KubernetesVersion}, "", true, "a version that differs from the file"},
 	} {
 		request, asked, err := c.flags.request()
 		if err != nil || asked != c.asked {

@@ -24,11 +24,11 @@ func TestCut(t *testing.T) {
 		added state.Partition
 		want  []state.Partition
 	}{
-		"the first":               {nil, two, []state.Partition{two}},
-		"twice":                   {[]state.Partition{two, other}, two, []state.Partition{other, two}},
-		"both ways replaces":      {[]state.Partition{there, back}, two, []state.Partition{two}},
-		"one way replaces":        {[]state.Partition{two}, there, []state.Partition{there}},
-		"two ways are kept apart": {[]state.Partition{there}, back, []state.Partition{there, back}},
+		"the first":                        {nil, two, []state.Partition{two}},
+		"twice":                            {[]state.Partition{two, other}, two, []state.Partition{other, two}},
+		"two-way replaces":                 {[]state.Partition{there, back}, two, []state.Partition{two}},
+		"one-way replaces":                 {[]state.Partition{two}, there, []state.Partition{there}},
+		"opposite directions are separate": {[]state.Partition{there}, back, []state.Partition{there, back}},
 	}
 	for name, test := range tests {
 		if got := cut(test.now, test.added); !reflect.DeepEqual(got, test.want) {

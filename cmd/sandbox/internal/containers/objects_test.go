@@ -36,7 +36,7 @@ metadata: {name: c, namespace: kube-system}
 		}
 	}
 	if _, err := decode([]byte("a: [")); err == nil {
-		t.Error("broken YAML is no error")
+		t.Error("expected an error for invalid YAML")
 	}
 }
 

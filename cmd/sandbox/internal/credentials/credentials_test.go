@@ -56,7 +56,7 @@ func TestCertificatesSayWhoTheyAre(t *testing.T) {
 		}
 	}
 	if _, err := server.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err == nil {
-		t.Error("a server's certificate is taken for a client's")
+		t.Error("a server certificate is accepted as a client certificate")
 	}
 }
 
@@ -85,6 +85,6 @@ func TestKubeconfigIsSelfContained(t *testing.T) {
 		t.Errorf("%+v, %v", config, err)
 	}
 	if _, err := Kubeconfig(dir, "nobody", "use1", ""); err == nil {
-		t.Error("missing credentials are no error")
+		t.Error("expected an error for missing credentials")
 	}
 }

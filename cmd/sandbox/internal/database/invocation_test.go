@@ -102,7 +102,7 @@ func TestFindInvocation(t *testing.T) {
 			corev1.Container{Image: "reg:5000/cockroach:v1@sha256:00", Command: []string{"cockroach", "start-single-node"}},
 			Invocation{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Build: "v1", SingleNode: true},
 		},
-		"a variable that is not defined before stays as it is": {
+		"an undefined variable is not expanded": {
 			corev1.Container{Env: env, Command: []string{"cockroach", "start", "--join=$(LATE)"}},
 			Invocation{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Seeds: []string{"$(AFTER)"}, Build: "v25.4.1"},
 		},
@@ -127,7 +127,7 @@ func TestFindInvocationOfSomethingElse(t *testing.T) {
 		"a broken script":    {Command: []string{"sh", "-c", "cockroach start 'unfinished"}},
 	} {
 		if got, ok := FindInvocation(databasePod(container), "", ""); ok {
-			t.Errorf("%s was taken for a database: %+v", name, got)
+			t.Errorf("%s was mistaken for a database: %+v", name, got)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func TestAMissingLabelComesOutEmpty(t *testing.T) {
 	})
 	pod.Labels = nil
 	if got, _ := FindInvocation(pod, "", ""); got.Locality != "zone=" {
-		t.Errorf("locality %q, want an empty zone, as Kubernetes gives it", got.Locality)
+		t.Errorf("locality %q, want an empty zone, as in Kubernetes", got.Locality)
 	}
 }
 

@@ -48,7 +48,7 @@ func TestOnlyANameThatLeadsToANodeLetsItJoin(t *testing.T) {
 		"the name of a pod of the first cluster":      {comes: local("use1", 0)},
 		"a name that the first cluster does not have": {comes: local("use1", 3)},
 		"the same in the first cluster":               {comes: local("usw1", 3), joins: true},
-		"its name in the zone":                        {comes: inZone("use1", 0), joins: true},
+		"its name in the DNS zone":                    {comes: inZone("use1", 0), joins: true},
 		"with a certificate for other names":          {comes: inZone("use1", 0), uncertified: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -68,11 +68,11 @@ func TestRangesSpreadOnceThereArePlaces(t *testing.T) {
 	joins(w, inZone("use1", 0))
 	joins(w, inZone("euw1", 0))
 	if w.Unspread(d, at(10)); w.Unspread(d, at(5000)) != Copies {
-		t.Error("the database's own ranges have five voters, three of them in usw1, and count as spread")
+		t.Error("system ranges have five voters, three of them in usw1, but count as balanced")
 	}
 	joins(w, inZone("use1", 1))
 	if first, half, last := w.Unspread(d, at(6000)), w.Unspread(d, at(6500)), w.Unspread(d, at(7000)); first != Copies ||
 		half == 0 || half >= first || last != 0 {
-		t.Errorf("ranges that are left: %d, %d, %d", first, half, last)
+		t.Errorf("remaining ranges: %d, %d, %d", first, half, last)
 	}
 }

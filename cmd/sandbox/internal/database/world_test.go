@@ -82,7 +82,7 @@ func TestInitMakesEveryNodeReadyAndIsAcceptedOnce(t *testing.T) {
 		t.Errorf("node ids are %v, want %v: the target first, then by cluster and pod", ids, want)
 	}
 	if err := w.Init("pod1", at(400), fixedID); !errors.Is(err, ErrInitialised) {
-		t.Errorf("a second init was answered %v", err)
+		t.Errorf("a second init returned %v", err)
 	}
 	if inits := w.Databases[0].Inits; len(inits) != 2 || !inits[0].Accepted || inits[1].Accepted || inits[1].Target != "use1/bank/bank-1" {
 		t.Errorf("inits recorded: %+v", inits)
@@ -147,7 +147,7 @@ func TestWithoutAQuorumNobodyIsReadyOrJoins(t *testing.T) {
 	w.Start(replica("db", "use1", 0, "pod0-again", "disk0"), at(1200), at(1200), fixedID)
 	w.Settle(at(1200))
 	if !w.Ready("pod1", at(1200)) || !w.Ready("pod3", at(1200)) {
-		t.Error("with two of three back, nodes do not come alive")
+		t.Error("nodes are not live with two of three running")
 	}
 }
 
@@ -179,7 +179,7 @@ func TestSeedsTellDatabasesApartAndConnectThem(t *testing.T) {
 	both.Seeds = []string{"join-0.a", "join-0.b"}
 	w.Start(both, epoch, epoch, fixedID)
 	if len(w.Databases) != 1 || len(w.Databases[0].Members) != 3 {
-		t.Errorf("a replica that names both did not connect them: %d databases", len(w.Databases))
+		t.Errorf("a replica with both seeds did not connect them: %d databases", len(w.Databases))
 	}
 }
 
@@ -296,7 +296,7 @@ func TestWhateverHappens(t *testing.T) {
 		}
 		for pod := range running {
 			if w.Ready(pod, at(9000)) != again.Ready(pod, at(9000)) {
-				t.Fatalf("%s is ready in one life of the player and not in the next", pod)
+				t.Fatalf("%s is ready before a simulator restart but not after", pod)
 			}
 		}
 	})
@@ -319,7 +319,7 @@ func checkWorld(t *rapid.T, w *World, running map[string]int, known map[string]i
 			}
 			known[m.Disk] = m.NodeID
 			if _, ok := running[m.PodUID]; m.PodUID != "" && !ok {
-				t.Fatalf("node %d runs in %s, which does not run", m.NodeID, m.PodUID)
+				t.Fatalf("node %d runs in %s, which is not running", m.NodeID, m.PodUID)
 			}
 		}
 	}
@@ -344,10 +344,10 @@ func TestANetworkSplitsADatabase(t *testing.T) {
 	}
 	_, lost := w.findPod("pod1")
 	if _, _, reach := w.Dial(lost.IP, "pod0", at(1000)); reach != Silent {
-		t.Errorf("a node answers through the split: %d", reach)
+		t.Errorf("a node responds across the partition: %d", reach)
 	}
 	split = false
 	if !w.Ready("pod1", at(1000)) {
-		t.Error("the node is not ready after the split")
+		t.Error("the node is not ready after the partition")
 	}
 }

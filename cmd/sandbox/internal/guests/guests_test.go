@@ -62,10 +62,10 @@ func TestANameServerIsKnownByItsCommand(t *testing.T) {
 func TestAProbeIsKnownByItsCommand(t *testing.T) {
 	const probe = `spec: {containers: [{name: probe, command: [/usr/local/bin/quorate], args: [probe, listen, --port=26257, --port=8080]}]}`
 	if got := FindProbe(read(t, probe)); !reflect.DeepEqual(got, []int32{26257, 8080}) {
-		t.Errorf("it listens at %v", got)
+		t.Errorf("the probe listens on %v", got)
 	}
 	if got := FindProbe(read(t, insidePod)); got != nil {
-		t.Errorf("a name server is a probe that listens at %v", got)
+		t.Errorf("a DNS server is mistaken for a probe listening on %v", got)
 	}
 }
 
@@ -83,7 +83,7 @@ spec:
 	}
 	for _, broken := range []string{topology, "{"} {
 		if home, err := FindHome(broken, "euw1"); err == nil {
-			t.Errorf("a cluster that is not there: %+v", home)
+			t.Errorf("unknown cluster: %+v", home)
 		}
 	}
 }
@@ -103,11 +103,11 @@ func TestANameServerThatEnds(t *testing.T) {
 	select {
 	case <-changed:
 	case <-time.After(time.Minute):
-		t.Fatal("nobody is told in a minute that it has ended")
+		t.Fatal("the exit was not reported within a minute")
 	}
 	if err := server.Failure(); err == nil || !strings.Contains(err.Error(), "exit status 3") || server.Ready() ||
 		server.Address(1054) != "" {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("exited with %v", err)
 	}
 	server.End()
 	log, err := os.ReadFile(filepath.Join(dir, LogFile))

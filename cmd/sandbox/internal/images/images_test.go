@@ -57,7 +57,7 @@ func TestTheImageHoldsWhatItsDigestsSay(t *testing.T) {
 	for name, content := range layout {
 		sum := sha256.Sum256(content)
 		if strings.HasPrefix(name, "blobs/") && filepath.Base(name) != hex.EncodeToString(sum[:]) {
-			t.Errorf("%s is of another digest", name)
+			t.Errorf("%s has a different digest", name)
 		}
 	}
 	var index struct{ Manifests []descriptor }
@@ -121,6 +121,6 @@ func TestAMissingBinaryLeavesNoFile(t *testing.T) {
 		t.Errorf("left: %v, %v", entries, err)
 	}
 	if err := Write(filepath.Join(dir, "x.tar"), "quorate.test/x:v1"); err == nil {
-		t.Error("an image of nothing was made")
+		t.Error("an empty image was created")
 	}
 }

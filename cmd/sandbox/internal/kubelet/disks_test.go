@@ -38,7 +38,7 @@ func TestDataFollowsItsVolume(t *testing.T) {
 	w := testWork(t, claim, volume("pvc-former", corev1.PersistentVolumeReclaimDelete),
 		volume("pvc-retained", corev1.PersistentVolumeReclaimRetain), volume("pvc-released", corev1.PersistentVolumeReclaimDelete))
 	if disk := w.diskOf("bank")(claim.Name); disk != "former" {
-		t.Errorf("the claim has disk %q", disk)
+		t.Errorf("the PVC has disk %q", disk)
 	}
 	if disks := slices.Sorted(maps.Keys(w.disks())); !slices.Equal(disks, []string{"former", "retained"}) {
 		t.Errorf("the disks are %q", disks)

@@ -135,7 +135,7 @@ func TestAnotherPlayerRemembers(t *testing.T) {
 	state := next.State()
 	if len(state.Databases) != 1 || !state.Databases[0].Initialised || state.Databases[0].Nodes[0].NodeID != 1 ||
 		state.Settings.Of("use1").Start != two {
-		t.Errorf("the next player knows %+v", state)
+		t.Errorf("state of the next simulator: %+v", state)
 	}
 	if decide(t, next, view); view.pod.Status.PodIP != "10.64.0.1" {
 		t.Errorf("the pod's address became %s", view.pod.Status.PodIP)
@@ -153,7 +153,7 @@ func TestAPodThatIsGoneIsDownAndItsAddressStaysUnused(t *testing.T) {
 	p.runCockroach([]string{"init", "--insecure"}, cockroach.Client{PodUID: "u0"})
 	p.gone("u0")
 	if node := p.State().Databases[0].Nodes[0]; node.Live || node.PodUID != "" {
-		t.Errorf("after its pod was gone: %+v", node)
+		t.Errorf("after its pod was deleted: %+v", node)
 	}
 	again := databaseView("use1", "bank-0", "u0-again")
 	decide(t, p, again)
@@ -161,7 +161,7 @@ func TestAPodThatIsGoneIsDownAndItsAddressStaysUnused(t *testing.T) {
 	decide(t, p, again)
 	if node := p.State().Databases[0].Nodes[0]; node.NodeID != 1 || !node.Live || !ready(again.pod) ||
 		again.pod.Status.PodIP != "10.64.0.2" {
-		t.Errorf("the pod that came back: %+v, %s", node, again.pod.Status.PodIP)
+		t.Errorf("the recreated pod: %+v, %s", node, again.pod.Status.PodIP)
 	}
 }
 
@@ -170,14 +170,14 @@ func TestAnUnknownClaimIsTriedAgain(t *testing.T) {
 	view := databaseView("use1", "bank-0", "u0")
 	view.claim = func(string) types.UID { return "" }
 	if _, err := p.decide(view); err == nil || !strings.Contains(err.Error(), "data-bank-0") {
-		t.Errorf("a claim that is not known: %v", err)
+		t.Errorf("unknown PVC: %v", err)
 	}
 }
 
 func TestAChangeForAnUnknownClusterIsRefused(t *testing.T) {
 	p, _ := testPlayer(t, t.TempDir())
 	if _, err := p.Change(admin.Change{Cluster: "nowhere"}); err == nil {
-		t.Error("it was accepted")
+		t.Error("a change for an unknown cluster was accepted")
 	}
 }
 
@@ -239,7 +239,7 @@ func TestExecCarriesStreamsAndExitCodes(t *testing.T) {
 		}
 	}
 	if _, _, err := execIn(t, server, "other", "true"); err == nil || !strings.Contains(err.Error(), "container not found") {
-		t.Errorf("a container that is not there: %v", err)
+		t.Errorf("unknown container: %v", err)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestNodesAreKept(t *testing.T) {
 		t.Errorf("the node became %+v", first)
 	}
 	if first.NodeInfo.KubeletVersion != "v1.35.3" {
-		t.Errorf("a node of a sandbox of Kubernetes v1.35.3 says that it is of %s", first.NodeInfo.KubeletVersion)
+		t.Errorf("a node of a Kubernetes v1.35.3 sandbox reports version %s", first.NodeInfo.KubeletVersion)
 	}
 	if addresses := first.Addresses; len(addresses) != 3 || addresses[1].Address != "10.192.0.1" || addresses[2].Address != "127.0.0.1" {
 		t.Errorf("addresses %+v", addresses)
@@ -60,7 +60,7 @@ func TestNodesAreKept(t *testing.T) {
 	}
 	clock.add(time.Minute)
 	if again := look("played").Conditions[0]; !again.LastHeartbeatTime.Equal(&ready.LastHeartbeatTime) {
-		t.Error("a node that is well is written again after a minute")
+		t.Error("a healthy node is updated again after a minute")
 	}
 	clock.add(heartbeatEvery)
 	again := look("played").Conditions[0]
@@ -76,6 +76,6 @@ func TestNodesAreKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	if healed := look("played").Conditions[0]; healed.Status != corev1.ConditionTrue {
-		t.Errorf("a node that was given up stays %s", healed.Status)
+		t.Errorf("a node that was marked unreachable stays %s", healed.Status)
 	}
 }

@@ -59,7 +59,7 @@ func TestAProbeReachesWhatListens(t *testing.T) {
 	here, there := probePod("use1"), probePod("euw1")
 	p := watching(t, here, there)
 	if there.pod.Status.Phase != corev1.PodRunning || !ready(there.pod) {
-		t.Fatalf("it is %s, ready %t", there.pod.Status.Phase, ready(there.pod))
+		t.Fatalf("the pod is %s, ready %t", there.pod.Status.Phase, ready(there.pod))
 	}
 	address := there.pod.Status.PodIP
 	result := execution{player: p, session: p.sessions["use1"], pod: here.pod, container: "probe"}.run(t.Context(), []string{

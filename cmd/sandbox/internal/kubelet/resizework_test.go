@@ -32,8 +32,8 @@ func TestPlayedDriversResize(t *testing.T) {
 		"detached, next pod":    {map[string]string{annResize: resizeDetached}, []types.UID{"a", "b"}, failed},
 		"detached, no pod":      {map[string]string{annResize: resizeDetached}, []types.UID{"a", ""}, freed},
 		"detached, then a pod":  {map[string]string{annResize: resizeDetached}, []types.UID{"a", "", "b"}, grown},
-		"fails for it":          {map[string]string{annResizeFails: "other,data-bank-0"}, []types.UID{"a"}, failed},
-		"fails for another one": {map[string]string{annResizeFails: "data-bank-01"}, []types.UID{"a"}, grown},
+		"fails for this PVC":    {map[string]string{annResizeFails: "other,data-bank-0"}, []types.UID{"a"}, failed},
+		"fails for another PVC": {map[string]string{annResizeFails: "data-bank-01"}, []types.UID{"a"}, grown},
 	} {
 		claim := testClaim(nil)
 		volume := volumeFor(claim, "us-east1-b")

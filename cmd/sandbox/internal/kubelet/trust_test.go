@@ -83,14 +83,14 @@ func TestWhomNodesKnow(t *testing.T) {
 	strangers := func(want bool, when string) {
 		t.Helper()
 		if got := p.strangers(database.Replica{PodUID: "a"}, database.Replica{PodUID: "b"}); got != want {
-			t.Errorf("%s they are strangers: %t", when, got)
+			t.Errorf("%s, the nodes distrust each other: %t", when, got)
 		}
 	}
 	present["a"] = selfSigned(t)
 	present["b"] = present["a"]
 	reads(pod("a", 0), false)
 	reads(pod("b", 0), false)
-	strangers(false, "with certificates of one authority")
+	strangers(false, "with certificates from one CA")
 	present["b"] = selfSigned(t)
 	reads(pod("b", 0), true)
 	strangers(false, "while their connection lasts")

@@ -140,6 +140,6 @@ func TestHandlePodWritesTheStatusAndRemovesThePod(t *testing.T) {
 		deleted = deleted || action.Matches("delete", "pods")
 	}
 	if !deleted {
-		t.Error("a pod whose end had come was not deleted")
+		t.Error("a terminated pod was not deleted")
 	}
 }

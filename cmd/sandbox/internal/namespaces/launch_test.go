@@ -26,16 +26,16 @@ func TestKillWaitsForTheEnd(t *testing.T) {
 	process := processes.Process{PID: cmd.Process.Pid, Args: cmd.Args}
 	other := processes.Process{PID: cmd.Process.Pid, Args: []string{InitName}}
 	if err := Kill(t.Context(), other); err != nil || !process.Runs() {
-		t.Fatalf("a pid of another process: %v", err)
+		t.Fatalf("PID of another process: %v", err)
 	}
 	if err := Kill(t.Context(), process); err != nil {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err == nil || !strings.Contains(err.Error(), syscall.SIGKILL.String()) {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("exited with %v", err)
 	}
 	if err := Kill(t.Context(), process); err != nil {
-		t.Errorf("what has ended already: %v", err)
+		t.Errorf("process that already exited: %v", err)
 	}
 }
 

@@ -61,13 +61,13 @@ func TestNamesFitAndAddressesStay(t *testing.T) {
 	last := plan.Outside(addresses.MaxOutside - 1)
 	for _, name := range []string{one.bridge(), one.cable(last)} {
 		if len(name) > 15 || !strings.Contains(name, one.Tag) {
-			t.Errorf("%q is no name of a link, or not its sandbox's", name)
+			t.Errorf("%q is not a valid link name, or belongs to another sandbox", name)
 		}
 	}
 	if got := one.hardware(last).String(); got != (Network{Tag: one.Tag}).hardware(last).String() || got == other.hardware(last).String() {
 		t.Errorf("hardware address %s is not fixed, or shared", got)
 	}
 	if first := one.hardware(last)[0]; first&0b11 != 0b10 {
-		t.Errorf("%08b begins no locally administered unicast address", first)
+		t.Errorf("%08b does not start a locally administered unicast address", first)
 	}
 }

@@ -20,7 +20,7 @@ func TestWhole(t *testing.T) {
 		return []int{1, 2}, nil
 	})
 	if err != nil || len(found) != 2 {
-		t.Errorf("it found %v after %d reads: %v", found, reads, err)
+		t.Errorf("found %v after %d reads: %v", found, reads, err)
 	}
 	other := errors.New("no rights")
 	reads = 0
@@ -28,6 +28,6 @@ func TestWhole(t *testing.T) {
 		t.Errorf("%v after %d reads", err, reads)
 	}
 	if _, err := Whole(func() ([]int, error) { return nil, nl.ErrDumpInterrupted }); !errors.Is(err, nl.ErrDumpInterrupted) {
-		t.Errorf("a list that never stands still gives %v", err)
+		t.Errorf("a list that keeps changing returns %v", err)
 	}
 }

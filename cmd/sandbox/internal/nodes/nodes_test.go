@@ -39,7 +39,7 @@ func TestDescriptionSurvivesTheDisk(t *testing.T) {
 		t.Errorf("%+v, %v", read, err)
 	}
 	if _, err := Read(file + "x"); err == nil {
-		t.Error("a missing description is no error")
+		t.Error("expected an error for a missing description")
 	}
 }
 
@@ -67,7 +67,7 @@ func TestAPlaceWhoseMakerDiedDoesNotStart(t *testing.T) {
 	}
 	for _, said := range []string{"", "proc", strings.ToUpper(namespaces.Proceed)} {
 		if err := awaitProceed(strings.NewReader(said), "a"); err == nil {
-			t.Errorf("it went on after %q", said)
+			t.Errorf("startup continued after %q", said)
 		}
 	}
 	if err := awaitProceed(strings.NewReader(namespaces.Proceed), "a"); err != nil {
@@ -104,10 +104,10 @@ func TestAwaitFileEndsWithItsContext(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		if (supervisor{}).awaitFile(ctx, "/nowhere/at/all") {
-			t.Error("a file was found that is not there")
+			t.Error("a nonexistent file was found")
 		}
 		if !(supervisor{}).awaitFile(t.Context(), "") || !(supervisor{}).awaitFile(t.Context(), "/") {
-			t.Error("it waits for what is there, or for nothing")
+			t.Error("unexpected wait for an existing file, or for no file")
 		}
 	})
 }
@@ -127,9 +127,9 @@ func TestAwaitAPIWaitsForReadiness(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !(supervisor{}).awaitAPI(t.Context(), &API{URL: server.URL, Authority: authority}) || asked != 3 {
-		t.Errorf("it went on after %d questions", asked)
+		t.Errorf("returned after %d requests", asked)
 	}
 	if !(supervisor{}).awaitAPI(t.Context(), nil) {
-		t.Error("it waits for nothing")
+		t.Error("waits although there is nothing to wait for")
 	}
 }

@@ -28,7 +28,7 @@ func TestOpenVolumes(t *testing.T) {
 		deadline := time.Now().Add(30 * time.Second)
 		for info, err := os.Stat(volume); err != nil || info.Mode().Perm() != 0o777; info, err = os.Stat(volume) {
 			if time.Now().After(deadline) {
-				t.Fatalf("%s stays closed: %v, %v", volume, info, err)
+				t.Fatalf("%s is still inaccessible: %v, %v", volume, info, err)
 			}
 			time.Sleep(time.Millisecond)
 		}

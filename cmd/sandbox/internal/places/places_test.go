@@ -71,11 +71,11 @@ func TestDualStack(t *testing.T) {
 		t.Errorf("a place has the routes %v", routes)
 	}
 	if routes := m.Routes(Place{}); len(routes) != 2 {
-		t.Errorf("the machine, which has no IPv6 here, has the routes %v", routes)
+		t.Errorf("the host, which has no IPv6 here, has the routes %v", routes)
 	}
 	want := prefixes("198.18.64.16/28", "2001:db8::c612:4010/124", "198.18.72.0/21", "2001:db8::c612:4800/117")
 	if got := m.Filter(m.Places[3]).Silent; !slices.Equal(got, want) {
-		t.Errorf("silent are %v, want %v", got, want)
+		t.Errorf("blocked: %v, want %v", got, want)
 	}
 }
 
@@ -124,12 +124,12 @@ func TestFindNamesWhatThereIs(t *testing.T) {
 		t.Errorf("%+v, %v", place, err)
 	}
 	if _, err := m.Find("a", Node); err == nil || !strings.Contains(err.Error(), "a-n0") {
-		t.Errorf("a control plane is no node: %v", err)
+		t.Errorf("a control plane is not a node: %v", err)
 	}
 	if !slices.Equal(m.Sides(), []string{"a", "b", "client"}) {
 		t.Errorf("sides %v", m.Sides())
 	}
 	if _, err := Of(&state.Spec{Name: "s", Network: "10.0.0.0/18"}); err == nil {
-		t.Error("a network of somebody else was accepted")
+		t.Error("a foreign network was accepted")
 	}
 }

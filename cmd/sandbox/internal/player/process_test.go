@@ -77,16 +77,16 @@ func TestOnePlayerPerSandboxAndItCanBeEnded(t *testing.T) {
 	paths, dir := testDir(t)
 	first, said := start(t, paths, "s")
 	if said != "claimed" {
-		t.Fatalf("the first player said %q", said)
+		t.Fatalf("the first simulator printed %q", said)
 	}
 	if running, err := Runs(dir); err != nil || !running {
-		t.Errorf("a player runs: %t, %v", running, err)
+		t.Errorf("simulator running: %t, %v", running, err)
 	}
 	if data, err := os.ReadFile(dir.PlayerPID()); err != nil || string(data) != strconv.Itoa(first.Process.Pid) {
 		t.Errorf("pid file: %q, %v", data, err)
 	}
 	if _, said := start(t, paths, "s"); !strings.Contains(said, dir.PlayerLock()) {
-		t.Errorf("a second player said %q", said)
+		t.Errorf("a second simulator printed %q", said)
 	}
 	gone := make(chan error, 1)
 	go func() { gone <- first.Wait() }()
@@ -96,15 +96,15 @@ func TestOnePlayerPerSandboxAndItCanBeEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-gone; err == nil {
-		t.Error("the player ended by itself, not by the signal")
+		t.Error("the simulator exited on its own, not on the signal")
 	}
 	if running, err := Runs(dir); err != nil || running {
-		t.Errorf("after its end a player runs: %t, %v", running, err)
+		t.Errorf("simulator running after exit: %t, %v", running, err)
 	}
 	if err := End(ctx, dir); err != nil {
-		t.Errorf("ending what does not run: %v", err)
+		t.Errorf("stopping a simulator that is not running: %v", err)
 	}
 	if _, said := start(t, paths, "s"); said != "claimed" {
-		t.Errorf("a player after the first said %q", said)
+		t.Errorf("the next simulator printed %q", said)
 	}
 }

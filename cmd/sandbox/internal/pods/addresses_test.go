@@ -60,6 +60,6 @@ func TestAddressesGoOnAfterTheLast(t *testing.T) {
 
 func TestAddressesRefuseABadNetwork(t *testing.T) {
 	if _, err := NewAddresses("10.1.0.0", netip.Addr{}); err == nil {
-		t.Fatal("a network without a length was accepted")
+		t.Fatal("a network without a prefix length was accepted")
 	}
 }

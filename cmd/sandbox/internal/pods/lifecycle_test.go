@@ -120,7 +120,7 @@ func TestADatabaseIsReadyWhenItSaysSo(t *testing.T) {
 	pod, line, facts := testPod("cockroach:v1"), &Timeline{}, testFacts()
 	facts.Judged = true
 	if play(t, pod, line, facts, 0, 5000); isTrue(pod, corev1.PodReady) || pod.Status.Phase != corev1.PodRunning {
-		t.Error("ready, or not running, before the database said so")
+		t.Error("the pod is ready, or not running, before the database is ready")
 	}
 	facts.Ready = true
 	if play(t, pod, line, facts, 5100); !isTrue(pod, corev1.PodReady) {
@@ -190,7 +190,7 @@ func TestAJobsPodSucceeds(t *testing.T) {
 		t.Fatalf("a job's pod: %s", pod.Status.Phase)
 	}
 	if decision := Decide(pod, line, testFacts(), at(9000)); decision != (Decision{}) {
-		t.Errorf("a finished pod is still played: %+v", decision)
+		t.Errorf("a finished pod is still simulated: %+v", decision)
 	}
 }
 
@@ -212,12 +212,12 @@ func TestAnotherPlayerGoesOnWhereTheLastStopped(t *testing.T) {
 	if play(t, pod, &Timeline{}, testFacts(),
 		90_000); pod.Status.ContainerStatuses[0].State.Running.StartedAt != before.ContainerStatuses[0].State.Running.StartedAt ||
 		!isTrue(pod, corev1.PodReady) {
-		t.Errorf("a new player restarted the pod: %+v", pod.Status)
+		t.Errorf("a new simulator restarted the pod: %+v", pod.Status)
 	}
 	crashing := testPod("app:crash")
 	play(t, crashing, &Timeline{}, testFacts(), 0, 1000, 3000)
 	if play(t, crashing, &Timeline{}, testFacts(), 3001); crashing.Status.ContainerStatuses[0].RestartCount != 2 {
-		t.Errorf("a new player counts %d restarts, want 2", crashing.Status.ContainerStatuses[0].RestartCount)
+		t.Errorf("a new simulator counts %d restarts, want 2", crashing.Status.ContainerStatuses[0].RestartCount)
 	}
 }
 
@@ -225,6 +225,6 @@ func TestAPodWithoutANodeIsLeftAlone(t *testing.T) {
 	pod := testPod("nginx:1")
 	pod.Spec.NodeName = ""
 	if decision := Decide(pod, &Timeline{}, testFacts(), epoch); decision != (Decision{}) {
-		t.Errorf("an unscheduled pod is played: %+v", decision)
+		t.Errorf("an unscheduled pod is simulated: %+v", decision)
 	}
 }

@@ -47,22 +47,22 @@ spec:
 		port     Port
 		admitted bool
 	}{
-		"from the block":                    {db, at("172.17.2.1"), in, redis, true},
-		"from what it excepts":              {db, at("172.17.1.1"), in, redis, false},
+		"from the IP block":                 {db, at("172.17.2.1"), in, redis, true},
+		"from an excepted range":            {db, at("172.17.1.1"), in, redis, false},
 		"from a namespace":                  {db, pod("myproject", "any"), in, redis, true},
-		"from another":                      {db, pod("theirs", "frontend"), in, redis, false},
-		"from a pod beside it":              {db, pod("default", "frontend"), in, redis, true},
+		"from another namespace":            {db, pod("theirs", "frontend"), in, redis, false},
+		"from a pod in the same namespace":  {db, pod("default", "frontend"), in, redis, true},
 		"another protocol":                  {db, pod("default", "frontend"), in, Port{"UDP", 6379, ""}, false},
 		"another port":                      {db, pod("default", "frontend"), in, Port{"TCP", 6380, ""}, false},
 		"to a port":                         {db, at("10.0.0.9"), out, Port{"TCP", 5978, ""}, true},
-		"to one of a range":                 {db, at("10.0.0.9"), out, Port{"TCP", 32768, ""}, true},
+		"to a port in a range":              {db, at("10.0.0.9"), out, Port{"TCP", 32768, ""}, true},
 		"beyond the range":                  {db, at("10.0.0.9"), out, Port{"TCP", 32769, ""}, false},
-		"to one by its name":                {db, at("10.0.0.9"), out, Port{"TCP", 80, "web"}, true},
-		"to elsewhere":                      {db, at("10.0.1.9"), out, Port{"TCP", 5978, ""}, false},
-		"out of a pod that none selects":    {other, at("10.0.1.9"), out, redis, true},
+		"to a named port":                   {db, at("10.0.0.9"), out, Port{"TCP", 80, "web"}, true},
+		"to another destination":            {db, at("10.0.1.9"), out, Port{"TCP", 5978, ""}, false},
+		"from a pod that no policy selects": {other, at("10.0.1.9"), out, redis, true},
 		"by the other policy":               {other, pod("alice", "client"), in, redis, true},
-		"by the other policy, half of it":   {other, pod("alice", "server"), in, redis, false},
-		"policies add up":                   {db, pod("alice", "client"), in, Port{"TCP", 1, ""}, true},
+		"partial match of the other policy": {other, pod("alice", "server"), in, redis, false},
+		"policies are additive":             {db, pod("alice", "client"), in, Port{"TCP", 1, ""}, true},
 		"another namespace has no policies": {pod("free", "db"), at("10.0.1.9"), in, redis, true},
 	} {
 		var policies []*networkingv1.NetworkPolicy
@@ -74,7 +74,7 @@ spec:
 			policies = append(policies, p)
 		}
 		if Admit(policies, c.pod, c.far, c.way, c.port) != c.admitted {
-			t.Errorf("%s: admitted is not %t", name, c.admitted)
+			t.Errorf("%s: want admitted = %t", name, c.admitted)
 		}
 	}
 }

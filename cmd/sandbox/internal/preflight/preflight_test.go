@@ -49,7 +49,7 @@ func says(t *testing.T, missing []string, texts ...string) {
 	for i, text := range texts {
 		_, mend, told := strings.Cut(missing[i], ": ")
 		if !strings.Contains(missing[i], text) || !told || mend == "" {
-			t.Errorf("%q does not say %q with a mend behind a colon", missing[i], text)
+			t.Errorf("%q lacks %q followed by a colon and a fix", missing[i], text)
 		}
 	}
 }
@@ -115,16 +115,16 @@ func TestControlGroups(t *testing.T) {
 	for _, controller := range controllers() {
 		if known := strings.Contains(strings.Join(have, " ")+" ", controller+" "); len(have) > 0 &&
 			known == strings.Contains(missing, "controller "+controller+":") {
-			t.Errorf("controller %s is there: %v; told: %q", controller, known, missing)
+			t.Errorf("controller %s exists: %v; reported: %q", controller, known, missing)
 		}
 	}
 	if len(have) == 0 && !strings.Contains(missing, "cgroup v1") {
-		t.Errorf("there is no version 1 hierarchy; told: %q", missing)
+		t.Errorf("there is no version 1 hierarchy; reported: %q", missing)
 	}
 	trial := cgroups.Path(fmt.Sprintf("preflight-%d", os.Getpid()))
 	for _, hierarchy := range hierarchies {
 		if _, err := os.Stat(filepath.Join(hierarchy.Dir, trial)); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("the trial is left in %s: %v", hierarchy.Dir, err)
+			t.Errorf("the trial cgroup is left in %s: %v", hierarchy.Dir, err)
 		}
 	}
 }
@@ -146,7 +146,7 @@ func TestNamespaceRights(t *testing.T) {
 	}
 	for _, line := range missing {
 		if !strings.Contains(line, "): ") {
-			t.Errorf("no mend in %q", line)
+			t.Errorf("no fix in %q", line)
 		}
 	}
 	if after, err := os.Hostname(); err != nil || after != host {

@@ -53,10 +53,10 @@ func TestEndStopsOnlyWhatBelongsToTheDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-gone; err == nil || !strings.Contains(err.Error(), syscall.SIGTERM.String()) {
-		t.Errorf("it was not asked to end first: %v", err)
+		t.Errorf("the process did not get SIGTERM first: %v", err)
 	}
 	if err := bystander.Process.Signal(syscall.Signal(0)); err != nil {
-		t.Errorf("a process of another directory was ended: %v", err)
+		t.Errorf("a process of another directory was terminated: %v", err)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestEndKillsWhatDoesNotListen(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-gone; err == nil || !strings.Contains(err.Error(), syscall.SIGKILL.String()) {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("exited with %v", err)
 	}
 }
 
@@ -116,10 +116,10 @@ func TestEndLooksTwice(t *testing.T) {
 	select {
 	case err := <-gone:
 		if err == nil || !strings.Contains(err.Error(), syscall.SIGKILL.String()) {
-			t.Errorf("it ended with %v", err)
+			t.Errorf("exited with %v", err)
 		}
 	case <-time.After(10 * time.Second):
-		t.Error("a process that could not be seen at first was left")
+		t.Error("a process that was not visible at first is still running")
 	}
 }
 
@@ -129,7 +129,7 @@ func TestEndGivesUpWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
 	if err := End(ctx, time.Hour, func() ([]Process, error) { return Under(dir, "sh") }); err == nil {
-		t.Error("it did not say that a process is still there")
+		t.Error("the surviving process was not reported")
 	}
 }
 

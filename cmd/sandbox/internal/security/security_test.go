@@ -101,18 +101,18 @@ func TestNodesAndClients(t *testing.T) {
 		host    string
 		fails   bool
 	}{
-		"good":                        {mode: 0o400},
-		"for the group of the volume": {mode: 0o440, context: group(1000, 1000)},
-		"for another group":           {mode: 0o400, context: group(1000, 2000), fails: true},
-		"for everybody":               {mode: 0o444, fails: true},
-		"another host":                {mode: 0o400, host: "bank-0.euw1.bank.example", fails: true},
+		"good":                           {mode: 0o400},
+		"readable by the volume's group": {mode: 0o440, context: group(1000, 1000)},
+		"readable by another group":      {mode: 0o400, context: group(1000, 2000), fails: true},
+		"world-readable":                 {mode: 0o444, fails: true},
+		"another host":                   {mode: 0o400, host: "bank-0.euw1.bank.example", fails: true},
 		"another CA": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
 			newCA(c.t).issue(data, "client.root", "root", both())
 		}},
 		"a node of another user": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
 			c.issue(data, "node", "bank", both(), "*.use1.bank.example")
 		}},
-		"a node that is no client": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
+		"a node certificate without client usage": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
 			c.issue(data, "node", "node", both()[:1], "*.use1.bank.example")
 		}},
 		"a client of another user": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
@@ -143,7 +143,7 @@ func TestNodesAndClients(t *testing.T) {
 				err = Meet(client, server, host)
 			}
 			if (err != nil) != test.fails {
-				t.Errorf("they met with %v", err)
+				t.Errorf("handshake returned %v", err)
 			}
 		})
 	}

@@ -122,7 +122,7 @@ func TestSaveAndLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := dir.Load(); !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), "sandbox up --name s") {
-		t.Errorf("a sandbox that is not there: %v", err)
+		t.Errorf("nonexistent sandbox: %v", err)
 	}
 	spec, err := Request{Clusters: []RequestedCluster{{Name: "a", Region: "r"}}}.Spec("s", 1, 1)
 	if err != nil {
@@ -149,7 +149,7 @@ func TestSaveAndLoad(t *testing.T) {
 	older := *spec
 	older.Kubernetes = "v1.35.3"
 	if !spec.SameShape(loaded) || spec.SameShape(&other) || spec.SameShape(&older) {
-		t.Error("shapes are compared wrongly")
+		t.Error("configurations are compared incorrectly")
 	}
 }
 
@@ -199,11 +199,11 @@ func TestPortIsFree(t *testing.T) {
 	}
 	port := listener.Addr().(*net.TCPAddr).Port
 	if portIsFree(port) {
-		t.Error("a port in use is called free")
+		t.Error("a port in use is reported as free")
 	}
 	_ = listener.Close()
 	if !portIsFree(port) {
-		t.Error("a free port is called in use")
+		t.Error("a free port is reported as in use")
 	}
 }
 
@@ -226,7 +226,7 @@ func TestLockFile(t *testing.T) {
 		t.Errorf("a freed lock: %t, %v", held, err)
 	}
 	if held, err := Held(path + ".other"); err != nil || held {
-		t.Errorf("a lock that never was: %t, %v", held, err)
+		t.Errorf("a lock that never existed: %t, %v", held, err)
 	}
 }
 
@@ -242,7 +242,7 @@ func TestThoseWhoLookAreNoHolders(t *testing.T) {
 		group.Go(func() {
 			for range 200 {
 				if held, err := Held(path); held || err != nil {
-					t.Errorf("one who looks was taken for the holder: %v", err)
+					t.Errorf("a reader was mistaken for the holder: %v", err)
 					return
 				}
 			}

@@ -40,13 +40,13 @@ func TestLostWrites(t *testing.T) {
 		log  []Entry
 		lost []int
 	}{
-		{"all there", []Entry{write(1, 1), write(2, 4), find}, nil},
-		{"one is gone", []Entry{write(1, 1), write(2, 2), write(3, 4), find}, []int{2}},
-		{"a failed write may be gone", []Entry{write(1, 1), failed(2, 2), write(3, 4), find}, nil},
+		{"none lost", []Entry{write(1, 1), write(2, 4), find}, nil},
+		{"one lost", []Entry{write(1, 1), write(2, 2), write(3, 4), find}, []int{2}},
+		{"a failed write may be missing", []Entry{write(1, 1), failed(2, 2), write(3, 4), find}, nil},
 		{"a failed write may have happened", []Entry{write(1, 1), failed(2, 4), find}, nil},
-		{"written after the look", []Entry{write(1, 1), find, write(901, 5)}, nil},
+		{"written after the read", []Entry{write(1, 1), find, write(901, 5)}, nil},
 		{"a stale read", []Entry{write(1, 1), {At: at(2), Op: OpRead, N: 1, Missing: true}, find}, []int{1}},
-		{"a failed look finds nothing and blames nobody", []Entry{write(1, 1), {At: at(2), Op: OpFind, Error: "no leader"}}, nil},
+		{"a failed read reports no loss", []Entry{write(1, 1), {At: at(2), Op: OpFind, Error: "no leader"}}, nil},
 	} {
 		if verdict := Judge(c.log, time.Time{}, time.Time{}); !slices.Equal(verdict.Lost, c.lost) {
 			t.Errorf("%s: lost %v, want %v", c.name, verdict.Lost, c.lost)
@@ -57,13 +57,13 @@ func TestLostWrites(t *testing.T) {
 func TestCheckedMeansALookAfterTheLastWrite(t *testing.T) {
 	find := Entry{Op: OpFind, Found: []int{1}}
 	if !Judge([]Entry{write(1, 1), find}, time.Time{}, time.Time{}).Checked {
-		t.Error("a look at the end does not count")
+		t.Error("a final read does not count")
 	}
 	if Judge([]Entry{write(1, 1), find, write(2, 2)}, time.Time{}, time.Time{}).Checked {
-		t.Error("a look before the last write counts")
+		t.Error("a read before the last write counts")
 	}
 	if Judge([]Entry{write(1, 1), {Op: OpFind, Error: "x"}}, time.Time{}, time.Time{}).Checked {
-		t.Error("a failed look counts")
+		t.Error("a failed read counts")
 	}
 }
 
