@@ -82,14 +82,14 @@ func TestAdviceOnAnImmutableFieldBeforeTheDatabase(t *testing.T) {
 			"data-bank-2",
 	} {
 		if !strings.Contains(p.Refusals[0].Hint, command) {
-			t.Errorf("it does not give the command %q: %s", command, p.Refusals[0].Hint)
+			t.Errorf("the hint lacks the command %q: %s", command, p.Refusals[0].Hint)
 		}
 	}
 	delete(w.clusters["use1"].sets, "bank")
 	w.clusters["use1"].edit = nil
 	p = w.build()
 	if len(p.Refusals) > 0 {
-		t.Fatalf("who follows the hint is refused:\n%s", text(p))
+		t.Fatalf("still refused after following the hint:\n%s", text(p))
 	}
 	w.run(p)
 }

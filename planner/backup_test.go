@@ -18,16 +18,17 @@ func TestRequireBackup(t *testing.T) {
 		refused bool
 		unasked []string
 	}{
-		"nobody was asked":    {},
-		"it is to be asked":   {backup: planner.Backup{Unasked: []string{"./last-backup"}}, unasked: []string{"rollout.backupCommand"}},
-		"nobody may ask":      {backup: planner.Backup{Forbidden: true}, unasked: []string{"rollout.requireBackup"}},
-		"it would be asked":   {backup: planner.Backup{Unasked: []string{"./last-backup"}}, same: true},
-		"there is none":       {backup: planner.Backup{Asked: true}, refused: true},
-		"nobody knows":        {backup: planner.Backup{Asked: true, Ended: now, Problem: "exit status 1"}, refused: true},
-		"too old":             {backup: planner.Backup{Asked: true, Ended: now.Add(-25 * time.Hour)}, refused: true},
-		"fresh":               {backup: planner.Backup{Asked: true, Ended: now.Add(-23 * time.Hour)}},
-		"a rollback":          {backup: planner.Backup{Asked: true, Waived: true}},
-		"nothing to be moved": {backup: planner.Backup{Asked: true}, same: true},
+		"not queried": {},
+		"query pending": {backup: planner.Backup{Unasked: []string{"./last-backup"}},
+			unasked: []string{"rollout.backupCommand"}},
+		"query forbidden":          {backup: planner.Backup{Forbidden: true}, unasked: []string{"rollout.requireBackup"}},
+		"query pending, no change": {backup: planner.Backup{Unasked: []string{"./last-backup"}}, same: true},
+		"no backup":                {backup: planner.Backup{Asked: true}, refused: true},
+		"query failed":             {backup: planner.Backup{Asked: true, Ended: now, Problem: "exit status 1"}, refused: true},
+		"too old":                  {backup: planner.Backup{Asked: true, Ended: now.Add(-25 * time.Hour)}, refused: true},
+		"fresh":                    {backup: planner.Backup{Asked: true, Ended: now.Add(-23 * time.Hour)}},
+		"a rollback":               {backup: planner.Backup{Asked: true, Waived: true}},
+		"no change":                {backup: planner.Backup{Asked: true}, same: true},
 	} {
 		w := installed(t, deployment(t, "etcd", static, staticPlan))
 		w.topology.Spec.Rollout.RequireBackup = "24h"
@@ -38,10 +39,10 @@ func TestRequireBackup(t *testing.T) {
 		in.Now, in.Backup = now, test.backup
 		plan := planner.Build(in)
 		if got := slices.Contains(refused(plan), "no-backup"); got != test.refused || !slices.Equal(plan.Unasked, test.unasked) {
-			t.Errorf("%s: refused: %t; unasked: %q", name, got, plan.Unasked)
+			t.Errorf("%s: refused: %t; not queried: %q", name, got, plan.Unasked)
 		}
 		if needs := planner.NeedsBackup(in); needs != (!test.same && !test.backup.Waived) {
-			t.Errorf("%s: it asks for one: %t", name, needs)
+			t.Errorf("%s: requires a backup: %t", name, needs)
 		}
 	}
 }

@@ -29,24 +29,24 @@ func TestWhoSigns(t *testing.T) {
 		rotation                    Rotation
 		code                        string
 	}{
-		"a cluster keeps the key":                 {runs: true, ca: CA{Kept: own, Trust: trusted}},
-		"a cluster keeps it, and no replica says": {runs: true, ca: CA{Kept: own, Trust: unknown}},
-		"the key is another one's":                {runs: true, ca: CA{Kept: other, Trust: trusted}, code: "ca-foreign"},
-		"it is, and nothing runs":                 {ca: CA{Kept: other, Trust: trusted}},
-		"the Secret is damaged":                   {runs: true, ca: CA{Problem: "damaged", Trust: trusted}, code: "ca-unfit"},
-		"the Secret may not be read":              {runs: true, ca: CA{Unread: "forbidden", Trust: trusted}},
-		"the key is lost":                         {runs: true, ca: CA{Trust: trusted}, code: codeLostCA},
-		"the key is lost, and replaced":           {runs: true, ca: CA{Trust: trusted}, rotation: RotateAuthority},
-		"it is replaced, and nobody knows whom to trust": {
+		"a cluster stores the key":           {runs: true, ca: CA{Kept: own, Trust: trusted}},
+		"key stored, replica trust unknown":  {runs: true, ca: CA{Kept: own, Trust: unknown}},
+		"key of another CA":                  {runs: true, ca: CA{Kept: other, Trust: trusted}, code: "ca-foreign"},
+		"key of another CA, nothing running": {ca: CA{Kept: other, Trust: trusted}},
+		"the Secret is damaged":              {runs: true, ca: CA{Problem: "damaged", Trust: trusted}, code: "ca-unfit"},
+		"reading the Secret is forbidden":    {runs: true, ca: CA{Unread: "forbidden", Trust: trusted}},
+		"the key is lost":                    {runs: true, ca: CA{Trust: trusted}, code: codeLostCA},
+		"the key is lost, and replaced":      {runs: true, ca: CA{Trust: trusted}, rotation: RotateAuthority},
+		"key replaced, replica trust unknown": {
 			runs: true, ca: CA{Trust: unknown}, rotation: RotateAuthority, code: "ca-unknown",
 		},
-		"a silent cluster may keep it":    {runs: true, silent: true, ca: CA{Trust: trusted}, code: "ca-away"},
-		"the replicas' keys are lost too": {runs: true, gone: true, ca: CA{Trust: trusted}, rotation: RotateAuthority},
-		"they are, and trust is read at the start alone": {
+		"an unreachable cluster may store the key": {runs: true, silent: true, ca: CA{Trust: trusted}, code: "ca-away"},
+		"the replicas' keys are lost too":          {runs: true, gone: true, ca: CA{Trust: trusted}, rotation: RotateAuthority},
+		"replica keys lost, trust loaded only at startup": {
 			runs: true, gone: true, atStart: true, ca: CA{Trust: trusted}, rotation: RotateAuthority, code: "ca-keyless",
 		},
-		"the authority's is lost, and trust is read then": {runs: true, atStart: true, ca: CA{Trust: trusted}, rotation: RotateAuthority},
-		"only disks are left":                             {ca: CA{}, code: "ca-gone"},
+		"CA key lost, trust loaded only at startup": {runs: true, atStart: true, ca: CA{Trust: trusted}, rotation: RotateAuthority},
+		"only volumes remain":                       {ca: CA{}, code: "ca-gone"},
 	} {
 		topology := &regions.Topology{
 			Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{

@@ -30,12 +30,12 @@ func TestRefuseNewIssuer(t *testing.T) {
 		also, trusted string // what the topology says, and what the replicas know
 		refused       bool
 	}{
-		"the same":    {live: "ours", wanted: "ours"},
-		"the first":   {wanted: "ours"},
-		"another":     {live: "ours", wanted: "theirs", refused: true},
-		"too early":   {live: "ours", wanted: "theirs", also: both, refused: true},
-		"forgotten":   {live: "ours", wanted: "theirs", also: next, trusted: both, refused: true},
-		"trusted now": {live: "ours", wanted: "theirs", also: both, trusted: both},
+		"unchanged":                  {live: "ours", wanted: "ours"},
+		"first issuer":               {wanted: "ours"},
+		"another":                    {live: "ours", wanted: "theirs", refused: true},
+		"new issuer not trusted yet": {live: "ours", wanted: "theirs", also: both, refused: true},
+		"forgotten":                  {live: "ours", wanted: "theirs", also: next, trusted: both, refused: true},
+		"new issuer trusted":         {live: "ours", wanted: "theirs", also: both, trusted: both},
 	} {
 		state := regions.ObjectState{
 			Ref: regions.ObjectRef{

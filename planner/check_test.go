@@ -17,7 +17,7 @@ func checkPlan(f fataler, p *planner.Plan) {
 	checkPartitions(f, p)
 	checkObjects(f, p)
 	if len(p.Steps) == 0 && p.Steps == nil {
-		f.Fatalf("no steps are written as null")
+		f.Fatalf("an empty step list is encoded as null")
 	}
 }
 
@@ -30,7 +30,7 @@ func checkEncoding(f fataler, p *planner.Plan) {
 		f.Fatalf("decode: %v\n%s", err, data)
 	}
 	if again := encoded(f, decoded); again != data {
-		f.Fatalf("a plan changed by being read:\n%s\nwas\n%s", again, data)
+		f.Fatalf("decoding changed the plan:\n%s\nwas\n%s", again, data)
 	}
 }
 
@@ -80,7 +80,7 @@ func checkLine(f fataler, p *planner.Plan, reach map[string]map[string]bool) {
 			continue
 		}
 		if last != "" && !reach[s.ID][last] {
-			f.Fatalf("steps %s and %s may run at once", last, s.ID)
+			f.Fatalf("steps %s and %s may run concurrently", last, s.ID)
 		}
 		last = s.ID
 	}
@@ -111,7 +111,7 @@ func checkPartitions(f fataler, p *planner.Plan) {
 		maps.DeleteFunc(lowered, func(pool regions.ReplicaID, _ string) bool { return pool.Cluster == h.Cluster })
 	}
 	if len(lowered) > 0 {
-		f.Fatalf("partitions stay low after %v", lowered)
+		f.Fatalf("partitions are not raised again after %v", lowered)
 	}
 }
 

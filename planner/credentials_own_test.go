@@ -18,8 +18,8 @@ func TestCredentialsOfTheirOwnAccounts(t *testing.T) {
 	}{
 		"there":     {map[string]string{"use1": "mine"}, false},
 		"revoked":   {map[string]string{"usw1": "theirs"}, true},
-		"made anew": {map[string]string{"use1": "another"}, true},
-		"not known": {nil, false},
+		"recreated": {map[string]string{"use1": "another"}, true},
+		"unknown":   {nil, false},
 	} {
 		holder := &regions.NameServerState{Credentials: []regions.Credential{{Cluster: "usw1", Account: "shared long ago", Own: "mine"}}}
 		peer := &regions.NameServerState{Account: "shared", Accounts: c.accounts}

@@ -81,7 +81,7 @@ func (e engine) giveCredentials(s planner.Step) {
 	}
 	for _, peer := range s.Payload.Peers {
 		if e.clusters[peer].nameServer.account == "" {
-			e.Fatalf("step %s asks %s for a token of a ServiceAccount that is not there", s.ID, peer)
+			e.Fatalf("step %s requests a token from %s for a missing ServiceAccount", s.ID, peer)
 		}
 		tokens[peer] = e.clusters[peer].nameServer.account
 	}

@@ -66,16 +66,16 @@ func TestDataQuota(t *testing.T) {
 		restarts, notes int
 		refused         []string
 	}{
-		"raised while full":       {quota: "2Gi", size: "1Gi", alarm: true, disarms: true, restarts: 3},
-		"raised in time":          {quota: "2Gi", size: "900Mi", disarms: true, restarts: 3},
-		"raised unasked":          {quota: "2Gi", disarms: true, restarts: 3},
-		"raised too little":       {quota: "1100Mi", size: "1Gi", alarm: true, refused: small},
-		"lowered":                 {quota: "500Mi", size: "450Mi", restarts: 3},
-		"lowered too far":         {quota: "500Mi", size: "451Mi", refused: small},
-		"lowered unasked":         {quota: "500Mi", restarts: 3, notes: 1},
-		"the same":                {quota: "1Gi", size: "1000Mi"},
-		"the same while full":     {quota: "1Gi", size: "1000Mi", alarm: true, notes: 1},
-		"the same, and room made": {quota: "1Gi", size: "100Mi", alarm: true, disarms: true},
+		"raised while full":         {quota: "2Gi", size: "1Gi", alarm: true, disarms: true, restarts: 3},
+		"raised in time":            {quota: "2Gi", size: "900Mi", disarms: true, restarts: 3},
+		"raised, size not queried":  {quota: "2Gi", disarms: true, restarts: 3},
+		"raised too little":         {quota: "1100Mi", size: "1Gi", alarm: true, refused: small},
+		"lowered":                   {quota: "500Mi", size: "450Mi", restarts: 3},
+		"lowered too far":           {quota: "500Mi", size: "451Mi", refused: small},
+		"lowered, size not queried": {quota: "500Mi", restarts: 3, notes: 1},
+		"unchanged":                 {quota: "1Gi", size: "1000Mi"},
+		"unchanged while full":      {quota: "1Gi", size: "1000Mi", alarm: true, notes: 1},
+		"unchanged, space freed":    {quota: "1Gi", size: "100Mi", alarm: true, disarms: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan := planner.Build(quotaInput(t, tt.quota, tt.size, tt.alarm))

@@ -27,22 +27,22 @@ func TestObjectsThatAreBeingDeleted(t *testing.T) {
 		edits               []func(*planner.Observation)
 		waits, early, noted bool
 	}{
-		"nothing is deleted":             {},
-		"a set was deleted just now":     {edits: edits(deleted("StatefulSet", 0), unlisted), waits: true, early: true},
-		"a set was deleted long ago":     {edits: edits(deleted("StatefulSet", time.Hour), unlisted), waits: true, early: true},
-		"a set went after it was listed": {edits: edits(deleted("StatefulSet", 0)), waits: true, early: true},
-		"only the comparison has a set":  {edits: edits(unlisted), waits: true, early: true},
-		"only the list has a set": {
+		"nothing is deleted":                {},
+		"StatefulSet just deleted":          {edits: edits(deleted("StatefulSet", 0), unlisted), waits: true, early: true},
+		"StatefulSet deleted long ago":      {edits: edits(deleted("StatefulSet", time.Hour), unlisted), waits: true, early: true},
+		"StatefulSet deleted after listing": {edits: edits(deleted("StatefulSet", 0)), waits: true, early: true},
+		"StatefulSet only in the diff":      {edits: edits(unlisted), waits: true, early: true},
+		"StatefulSet only in the list": {
 			edits: edits(eachOfKind("StatefulSet", func(o *regions.ObjectState) { o.Live = nil })), waits: true, early: true,
 		},
-		"only the list has a set that ends": {
+		"terminating StatefulSet only in the list": {
 			edits: edits(eachOfKind("StatefulSet", func(o *regions.ObjectState) { o.Live = nil }), unlisted,
 				func(o *planner.Observation) { o.State.Ending = []string{"bank"} }),
 			waits: true, early: true,
 		},
 		"a Service was deleted just now": {edits: edits(deleted("Service", time.Second)), waits: true, noted: true},
 		"a Service was deleted long ago": {edits: edits(deleted("Service", time.Hour)), noted: true},
-		"its namespace goes":             {edits: edits(deleted("StatefulSet", 0), namespaceGoes), noted: true},
+		"namespace is terminating":       {edits: edits(deleted("StatefulSet", 0), namespaceGoes), noted: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := installed(t, deployment(t, "cockroachdb", three, promised)).input()

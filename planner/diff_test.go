@@ -36,16 +36,16 @@ func TestDiff(t *testing.T) {
 		"repeated names": {
 			`{"l": [{"name": "A"}, {"name": "A"}]}`, `{"l": [{"name": "A"}]}`, `l: [{"name":"A"},{"name":"A"}] → [{"name":"A"}]`,
 		},
-		"items by position": {`{"l": [1, 2]}`, `{"l": [1, 3]}`, `l[1]: 2 → 3`},
-		"lists of any size": {`{"l": [1]}`, `{"l": [1, 3]}`, `l: [1] → [1,3]`},
-		"another type":      {`{"a": "1"}`, `{"a": 1}`, `a: 1 → 1`},
-		"keys with dots":    {`{"m": {"x.y/z": "1"}}`, `{"m": {"x.y/z": "2"}}`, `m['x.y/z']: 1 → 2`},
+		"items by position":         {`{"l": [1, 2]}`, `{"l": [1, 3]}`, `l[1]: 2 → 3`},
+		"lists of different length": {`{"l": [1]}`, `{"l": [1, 3]}`, `l: [1] → [1,3]`},
+		"another type":              {`{"a": "1"}`, `{"a": 1}`, `a: 1 → 1`},
+		"keys with dots":            {`{"m": {"x.y/z": "1"}}`, `{"m": {"x.y/z": "2"}}`, `m['x.y/z']: 1 → 2`},
 		"sorted": {
 			`{"b": 1, "a": 1, "a2": {"z": 1, "y": 1}}`, `{"b": 2, "a": 2, "a2": {"z": 2, "y": 2}}`,
 			"a: 1 → 2|a2.y: 1 → 2|a2.z: 1 → 2|b: 1 → 2",
 		},
-		"one line, no tricks": {`{"a": "x"}`, `{"a": "x\ny\u001b[2J"}`, `a: x → "x\ny\x1b[2J"`},
-		"empty text":          {`{"a": "x"}`, `{"a": ""}`, `a: x → ""`},
+		"control characters are escaped": {`{"a": "x"}`, `{"a": "x\ny\u001b[2J"}`, `a: x → "x\ny\x1b[2J"`},
+		"empty text":                     {`{"a": "x"}`, `{"a": ""}`, `a: x → ""`},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -97,18 +97,18 @@ func TestSecrets(t *testing.T) {
 			}
 			if got := compactJSON(changes); strings.Contains(got, value) || strings.Contains(got, hidden) ||
 				strings.Contains(got, "b3RoZXI=") {
-				t.Errorf("%s: the plan tells the secret: %s", name, got)
+				t.Errorf("%s: the plan leaks the secret: %s", name, got)
 			}
 		}
 		if got := compactJSON(withoutSecretValues(parsed(t, text))); name != "anything" &&
 			(strings.Contains(got, value) || strings.Contains(got, hidden)) {
-			t.Errorf("%s: the digest is taken over the secret: %s", name, got)
+			t.Errorf("%s: the digest includes the secret: %s", name, got)
 		}
 	}
 	changes := diffObjects(parsed(t, plain),
 		parsed(t, `{"apiVersion": "v1", "kind": "Secret", "type": "Opaque", "metadata": {"name": "s", "labels": {"a": "b"}}}`))
 	if got := compactJSON(changes); strings.Contains(got, masked) {
-		t.Errorf("labels and type are no secrets: %s", got)
+		t.Errorf("labels and type should not be redacted: %s", got)
 	}
 }
 
@@ -139,7 +139,7 @@ func TestClientSide(t *testing.T) {
 	gone := state("db:A")
 	gone.After = parsed(t, `{"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "other"}]}}}}`)
 	if change := objectChange("use1", gone); change == nil || len(change.Fields) != 2 {
-		t.Errorf("an item that is only in the cluster would go, and is not shown: %+v", change)
+		t.Errorf("the removal of a live-only item is not shown: %+v", change)
 	}
 }
 

@@ -51,18 +51,18 @@ func TestBuildDiscard(t *testing.T) {
 		edit        func(*world)
 		names, want []string
 	}{
-		"by its claim":             {nil, []string{keptName}, []string{kept}},
-		"named twice":              {nil, []string{keptName, kept}, []string{kept}},
-		"in another cluster":       {nil, []string{"usw1/" + keptName}, []string{"no-such-disk"}},
-		"one of them unknown":      {nil, []string{keptName, "typo"}, []string{"no-such-disk"}},
-		"a replica's":              {nil, []string{"use1/data-bank-2"}, []string{"disk-in-use"}},
-		"a replica's, forged":      {forged, []string{"data-bank-2"}, []string{"disk-in-use"}},
-		"two of that name":         {twice, []string{keptName}, []string{"ambiguous-disk"}},
-		"one of the two":           {twice, []string{kept}, []string{kept}},
-		"it may be a silent one's": {silent, []string{keptName}, []string{"silent-cluster"}},
-		"beside a silent one":      {silent, []string{kept}, []string{kept}},
-		"its claim is gone":        {recorded("kept-x"), []string{"kept-x", "forgotten"}, []string{"usw1/kept-x"}},
-		"of another's record": {func(w *world) {
+		"by PVC name":                             {nil, []string{keptName}, []string{kept}},
+		"named twice":                             {nil, []string{keptName, kept}, []string{kept}},
+		"in another cluster":                      {nil, []string{"usw1/" + keptName}, []string{"no-such-disk"}},
+		"one name is unknown":                     {nil, []string{keptName, "typo"}, []string{"no-such-disk"}},
+		"in use by a replica":                     {nil, []string{"use1/data-bank-2"}, []string{"disk-in-use"}},
+		"in use by a replica, forged as retained": {forged, []string{"data-bank-2"}, []string{"disk-in-use"}},
+		"ambiguous name":                          {twice, []string{keptName}, []string{"ambiguous-disk"}},
+		"ambiguous name qualified by cluster":     {twice, []string{kept}, []string{kept}},
+		"possibly in an unreachable cluster":      {silent, []string{keptName}, []string{"silent-cluster"}},
+		"another cluster is unreachable":          {silent, []string{kept}, []string{kept}},
+		"PVC is deleted":                          {recorded("kept-x"), []string{"kept-x", "forgotten"}, []string{"usw1/kept-x"}},
+		"recorded by another deployment": {func(w *world) {
 			w.clusters["usw1"].state.Record.Discard(givenUpIn("use1", "kept-x", 3))
 		}, []string{"use1/kept-x"}, []string{"no-such-disk"}},
 	} {

@@ -75,26 +75,26 @@ func TestDisksThatGoWithTheirPods(t *testing.T) {
 		risks   int
 		waiting string // updates that are put off
 	}{
-		"nothing changes":                 {usual(), deleted, build, nil, 3, ""},
-		"an update":                       {usual().change(to("B")), deleted, build, nil, 3, "use1/bank-2 use1/bank-1 use1/bank-0"},
-		"an update, and the volumes stay": {usual().change(to("B")), kept, build, nil, 3, "use1/bank-2 use1/bank-1 use1/bank-0"},
-		"an update, and one volume lost":  {usual().change(to("B")), only(1, lost), build, nil, 1, "use1/bank-1 use1/bank-0"},
-		"one is stuck, and keeps its disk": {
+		"nothing changes":              {usual(), deleted, build, nil, 3, ""},
+		"an update":                    {usual().change(to("B")), deleted, build, nil, 3, "use1/bank-2 use1/bank-1 use1/bank-0"},
+		"update with retained volumes": {usual().change(to("B")), kept, build, nil, 3, "use1/bank-2 use1/bank-1 use1/bank-0"},
+		"update with one lost volume":  {usual().change(to("B")), only(1, lost), build, nil, 1, "use1/bank-1 use1/bank-0"},
+		"stuck replica, volume retained": {
 			usual().change(to("C")).change(badImage), only(1, deleted), build, nil, 1, "use1/bank-1 use1/bank-0",
 		},
-		"one is stuck, and its disk goes": {
+		"stuck replica, volume not retained": {
 			usual().change(to("C")).change(badImage), only(2, deleted), build, nil, 1,
 			"use1/bank-2 use1/bank-1 use1/bank-0 usw1/bank-2 usw1/bank-1 usw1/bank-0 euw1/bank-2 euw1/bank-1 euw1/bank-0",
 		},
-		"its pod ends already": {usual().change(func(w *world) {
+		"pod is already terminating": {usual().change(func(w *world) {
 			w.put("use1/bank", "pods=A,A,A-")
 		}), only(2, deleted), build, nil, 0, ""},
-		"an evacuation":                 {usual(), deleted, evacuate(region), refuses, 3, ""},
-		"an evacuation elsewhere":       {usual(), deleted, evacuate(usual().topology.RegionOf("euw1")), refuses, 3, ""},
-		"a drill elsewhere":             {usual(), only(0, deleted), drill, refuses, 1, ""},
-		"a removal that keeps the data": {usual(), deleted, destroy(false), refuses, 3, ""},
-		"a removal of the data":         {usual(), deleted, destroy(true), nil, 3, ""},
-		"a release":                     {usual(), only(0, deleted), release, refuses, 1, ""},
+		"an evacuation":             {usual(), deleted, evacuate(region), refuses, 3, ""},
+		"an evacuation elsewhere":   {usual(), deleted, evacuate(usual().topology.RegionOf("euw1")), refuses, 3, ""},
+		"a drill elsewhere":         {usual(), only(0, deleted), drill, refuses, 1, ""},
+		"destroy keeping the data":  {usual(), deleted, destroy(false), refuses, 3, ""},
+		"destroy deleting the data": {usual(), deleted, destroy(true), nil, 3, ""},
+		"a release":                 {usual(), only(0, deleted), release, refuses, 1, ""},
 	} {
 		in := withClaims(test.world, "use1", test.claim)
 		p := test.build(in)
@@ -110,7 +110,7 @@ func TestDisksThatGoWithTheirPods(t *testing.T) {
 		want := strings.Fields(test.waiting)
 		slices.Sort(waiting)
 		if slices.Sort(want); !slices.Equal(waiting, want) {
-			t.Errorf("%s: waiting back are %v, want %v", name, waiting, want)
+			t.Errorf("%s: deferred replicas are %v, want %v", name, waiting, want)
 		}
 		for _, s := range p.Steps {
 			for _, id := range s.Disrupts {
@@ -120,10 +120,10 @@ func TestDisksThatGoWithTheirPods(t *testing.T) {
 			}
 		}
 		if len(p.DisksAtRisk) != test.risks {
-			t.Errorf("%s: it tells of %v, want %d", name, p.DisksAtRisk, test.risks)
+			t.Errorf("%s: volumes at risk are %v, want %d", name, p.DisksAtRisk, test.risks)
 		}
 		if test.risks > 0 && !p.Destroys && !strings.Contains(remarks(p), "--discard-volume use1/bank-") {
-			t.Errorf("%s: it names no way on:\n%s", name, remarks(p))
+			t.Errorf("%s: no next step is suggested:\n%s", name, remarks(p))
 		}
 		checkEncoding(t, p)
 	}
@@ -157,32 +157,32 @@ func TestLoseDisk(t *testing.T) {
 		want  []string
 		steps []planner.Kind
 	}{
-		"its volume stays":      {usual(), kept, second, nil, both},
-		"while an image is new": {usual().change(to("B")), kept, second, nil, both},
+		"PV is retained":       {usual(), kept, second, nil, both},
+		"image update pending": {usual().change(to("B")), kept, second, nil, both},
 		"in the middle of a change": {usual().change(to("B")).change(func(w *world) {
 			w.put("use1/bank", "template=B partition=2 pods=A,A,B")
 		}), kept, second, nil, both},
-		"nobody may read volumes": {usual(), func(c *regions.ClaimState) { kept(c); c.Reclaim = "" }, second, nil, both},
-		"its volume would go":     {usual(), deleted, second, []string{"volume-not-kept"}, nil},
-		"its volume is lost":      {usual(), lost, second, []string{"disk-goes"}, nil},
-		"and its claim given up":  {usual(), func(c *regions.ClaimState) { kept(c); lost(c); c.Reclaim = "" }, second, nil, both},
-		"it is whole":             {usual(), func(*regions.ClaimState) {}, second, nil, nil},
-		"it starts": {usual().change(func(w *world) {
+		"reading PVs is forbidden":          {usual(), func(c *regions.ClaimState) { kept(c); c.Reclaim = "" }, second, nil, both},
+		"PV would be deleted":               {usual(), deleted, second, []string{"volume-not-kept"}, nil},
+		"PV is lost":                        {usual(), lost, second, []string{"disk-goes"}, nil},
+		"PV is lost and PVC is terminating": {usual(), func(c *regions.ClaimState) { kept(c); lost(c); c.Reclaim = "" }, second, nil, both},
+		"volume is intact":                  {usual(), func(*regions.ClaimState) {}, second, nil, nil},
+		"replica is starting": {usual().change(func(w *world) {
 			w.put("use1/bank", "pods=A,A,A~")
 		}), func(*regions.ClaimState) {}, second, nil, []planner.Kind{planner.KindWait, planner.KindProbe}},
-		"it does not start": {usual().change(func(w *world) { w.put("use1/bank", "pods=A,A,A!") }), kept, second, nil, both[1:]},
-		"a cluster is silent": {usual().change(func(w *world) {
+		"replica fails to start": {usual().change(func(w *world) { w.put("use1/bank", "pods=A,A,A!") }), kept, second, nil, both[1:]},
+		"a cluster is unreachable": {usual().change(func(w *world) {
 			w.clusters["euw1"].unreachable = "connection refused"
 		}), kept, second, []string{"silent-cluster"}, nil},
 		"too many are down": {usual().change(func(w *world) {
 			w.put("euw1/bank", "pods=A~,A~,A~")
 			w.put("usw1/bank", "pods=A~,A,A")
 		}), kept, second, []string{"breaks-promise"}, nil},
-		"also when it is down": {usual().change(func(w *world) {
+		"too many are down, including the target": {usual().change(func(w *world) {
 			w.put("euw1/bank", "pods=A~,A~,A~")
 			w.put("use1/bank", "pods=A~,A,A!")
 		}), kept, second, []string{"breaks-promise"}, nil},
-		"members are declared": {installed(t, deployment(t, "etcd", three)), kept, second, []string{"member-lost-its-data"}, nil},
+		"static member list": {installed(t, deployment(t, "etcd", three)), kept, second, []string{"member-lost-its-data"}, nil},
 		"there is no such replica": {
 			usual(), kept, regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 3}, []string{"no-such-replica"}, nil,
 		},
@@ -228,9 +228,9 @@ func TestSavedLoseDisk(t *testing.T) {
 		now     planner.Input
 		restart bool
 	}{
-		"at first":              {withClaims(w, "use1", kept), true},
-		"once the disk is gone": {w.clone().change(func(w *world) { w.put("use1/bank", "pods=A,A,A~") }).input(), false},
-		"at the end":            {w.input(), false},
+		"before the run":              {withClaims(w, "use1", kept), true},
+		"after the volume is deleted": {w.clone().change(func(w *world) { w.put("use1/bank", "pods=A,A,A~") }).input(), false},
+		"after the run":               {w.input(), false},
 	} {
 		p, moved := planner.Continue(saved, test.now)
 		if len(moved)+len(p.Refusals) > 0 || p.Summary.Disruptive > 0 != test.restart {
@@ -255,10 +255,10 @@ func TestNamespaceBeingDeleted(t *testing.T) {
 		world *world
 		want  []string
 	}{
-		"nothing changes": {usual().change(leaving("use1")), nil},
-		"an update":       {usual().change(to("B")).change(leaving("use1")), nil},
-		"most of them":    {usual().change(leaving("use1", "euw1")), []string{"no-majority"}},
-		"all of them":     {usual().change(leaving("use1", "usw1", "euw1")), []string{"silent-cluster"}},
+		"nothing changes":          {usual().change(leaving("use1")), nil},
+		"an update":                {usual().change(to("B")).change(leaving("use1")), nil},
+		"a majority of namespaces": {usual().change(leaving("use1", "euw1")), []string{"no-majority"}},
+		"all namespaces":           {usual().change(leaving("use1", "usw1", "euw1")), []string{"silent-cluster"}},
 	} {
 		p := test.world.build()
 		if got := refused(p); !slices.Equal(got, test.want) {
@@ -266,7 +266,7 @@ func TestNamespaceBeingDeleted(t *testing.T) {
 		}
 		going := p.NamespacesGoing()
 		if len(going) == 0 || !slices.Equal(going, p.Unreachable()) || len(p.Mute()) > 0 {
-			t.Errorf("%s: going %v, unreachable %v, mute %v", name, going, p.Unreachable(), p.Mute())
+			t.Errorf("%s: terminating %v, unreachable %v, mute %v", name, going, p.Unreachable(), p.Mute())
 		}
 		for _, s := range p.Steps {
 			if slices.Contains(going, s.Cluster) {
@@ -275,7 +275,7 @@ func TestNamespaceBeingDeleted(t *testing.T) {
 		}
 		for _, o := range p.Objects {
 			if slices.Contains(going, o.Cluster) {
-				t.Errorf("%s: %s would change there", name, o.Object)
+				t.Errorf("%s: %s would change in a terminating namespace", name, o.Object)
 			}
 		}
 	}
@@ -285,6 +285,6 @@ func TestNamespaceBeingDeleted(t *testing.T) {
 	clear(gone.objects)
 	w.run(w.build())
 	if p := w.build(); !p.Empty() || w.clusters["use1"].sets["bank"].replicas != 3 {
-		t.Errorf("the replicas are not back:\n%s", text(p))
+		t.Errorf("the replicas were not restored:\n%s", text(p))
 	}
 }

@@ -32,20 +32,20 @@ func TestRefusedDrills(t *testing.T) {
 		agreed bool
 		want   []string
 	}{
-		"a region":              {usual(), "us", false, nil},
-		"everything":            {usual(), "", false, []string{"drill-outage"}},
-		"everything, as agreed": {usual(), "", true, nil},
-		"one is down": {usual().change(func(w *world) {
+		"a region":                    {usual(), "us", false, nil},
+		"everything":                  {usual(), "", false, []string{"drill-outage"}},
+		"all replicas, with override": {usual(), "", true, nil},
+		"a replica is down": {usual().change(func(w *world) {
 			w.put("euw1/bank", "pods=A,A~,A")
 		}), "us", false, []string{"replicas-down"}},
-		"an update is not done": {usual().change(func(w *world) {
+		"update in progress": {usual().change(func(w *world) {
 			w.put("euw1/bank", "partition=1 pods=A,B,B")
 		}), "us", false, []string{"update-pending"}},
-		"a cluster is silent": {usual().change(func(w *world) {
+		"a cluster is unreachable": {usual().change(func(w *world) {
 			w.clusters["euw1"].unreachable = "connection refused"
 		}), "us", true, []string{"silent-cluster"}},
-		"nothing is installed": {newWorld(t, deployment(t, "cockroachdb", three, promised), "A"), "us", true, []string{"not-installed"}},
-		"nobody knows":         {installed(t, deployment(t, "generic", three)), "us", false, []string{"drill-unknown"}},
+		"nothing is installed":    {newWorld(t, deployment(t, "cockroachdb", three, promised), "A"), "us", true, []string{"not-installed"}},
+		"fault tolerance unknown": {installed(t, deployment(t, "generic", three)), "us", false, []string{"drill-unknown"}},
 	} {
 		drill := planner.Drill{
 			What: "it", Fault: planner.FaultStop, Replicas: replicasOf(test.world.topology, test.region), Hold: time.Minute,
@@ -76,23 +76,23 @@ func TestRefusedCuts(t *testing.T) {
 		"a partition": {
 			"etcd", planner.FaultIsolate, true, map[string]planner.Opening{"use1": closed, "euw1": closed}, nil,
 		},
-		"without addresses": {"etcd", planner.FaultIsolate, false, nil, []string{"no-pod-ranges"}},
+		"no pod CIDRs": {"etcd", planner.FaultIsolate, false, nil, []string{"no-pod-ranges"}},
 		"both sides are open": {
 			"etcd", planner.FaultIsolate, true, map[string]planner.Opening{"use1": open, "euw1": open}, []string{"policy-lets-through"},
 		},
-		"nobody is let out": {
+		"no egress allowed": {
 			"etcd", planner.FaultIsolate, true, map[string]planner.Opening{"use1": {In: open.In}, "euw1": {In: open.In}}, nil,
 		},
 		"one side is closed": {
 			"etcd", planner.FaultIsolate, true, map[string]planner.Opening{"use1": open, "euw1": closed}, nil,
 		},
 		"names": {"etcd", planner.FaultNames, false, map[string]planner.Opening{"use1": closed}, nil},
-		"names all the same": {
+		"DNS fault with a permissive policy": {
 			"cockroachdb", planner.FaultNames, false, map[string]planner.Opening{"use1": open}, []string{"policy-lets-through"},
 		},
-		"names of a database that says nothing": {"generic", planner.FaultNames, false, nil, []string{"drill-unknown"}},
-		"the API":                               {"cockroachdb", planner.FaultAPI, false, nil, nil},
-		"the API of any database":               {"generic", planner.FaultAPI, false, nil, nil},
+		"DNS fault with the generic profile": {"generic", planner.FaultNames, false, nil, []string{"drill-unknown"}},
+		"API fault":                          {"cockroachdb", planner.FaultAPI, false, nil, nil},
+		"API fault with the generic profile": {"generic", planner.FaultAPI, false, nil, nil},
 	} {
 		w := installed(t, deployment(t, test.profile, three))
 		for i := range w.topology.Spec.Regions {

@@ -28,7 +28,7 @@ func (w *world) run(p *planner.Plan) {
 		}
 		k.state.Record.Database.Unverified = ""
 		if got := k.state.Record.Database.Slots; !slices.Equal(got, slots) {
-			w.Fatalf("%s records the slots %v, they are %v", name, got, slots)
+			w.Fatalf("%s records the seed slots %v, want %v", name, got, slots)
 		}
 	}
 }
@@ -37,7 +37,7 @@ func (w *world) run(p *planner.Plan) {
 func (w *world) runFirst(p *planner.Plan, n int) {
 	w.Helper()
 	if len(p.Refusals) > 0 {
-		w.Fatalf("this plan may not run: %v", p.Refusals)
+		w.Fatalf("the plan is refused: %v", p.Refusals)
 	}
 	for _, s := range p.Steps[:n] {
 		w.step(p, s)
@@ -53,7 +53,7 @@ func (w *world) step(p *planner.Plan, s planner.Step) {
 	for id, born := range serving {
 		now := e.pod(id)
 		if (now == nil || now.born != born) && !slices.Contains(s.Disrupts, id) {
-			w.Fatalf("step %s took down %s, which it does not say", s.ID, id)
+			w.Fatalf("step %s took down %s without declaring it", s.ID, id)
 		}
 	}
 	e.verify(s)
@@ -94,7 +94,7 @@ func (e engine) act(s planner.Step) {
 	case planner.KindPartition:
 		pool := k.sets[p.Pool]
 		if p.Condition == planner.ConditionSettled && pool.current != pool.image {
-			e.Fatalf("step %s raises the partition of a set that has not settled (%s, %s)", s.ID, pool.current, pool.image)
+			e.Fatalf("step %s raises the partition of an unsettled StatefulSet (%s, %s)", s.ID, pool.current, pool.image)
 		}
 		pool.partition, pool.managers, pool.released = *p.Partition, []string{planner.RolloutManager}, p.Release
 		record := &k.state.Record.Database
@@ -223,9 +223,9 @@ func (e engine) initialise(s planner.Step) {
 	target := e.pod(s.Payload.Targets[0])
 	switch serving := e.serving(); {
 	case target == nil || target.why != "":
-		e.Fatalf("init in %s, which does not run", s.Payload.Targets[0])
+		e.Fatalf("init in %s, which is not running", s.Payload.Targets[0])
 	case len(serving) > 0 && !target.up:
-		e.Fatalf("init in %s, which does not serve, while others do", s.Payload.Targets[0])
+		e.Fatalf("init in %s, which is not serving while others are", s.Payload.Targets[0])
 	}
 	for _, k := range e.clusters {
 		k.state.Record.Database.ClusterID = "founded"
@@ -238,18 +238,18 @@ func (e engine) verify(s planner.Step) {
 	e.Helper()
 	if s.Kind == planner.KindProbe || s.Kind == planner.KindSoak {
 		if down := e.down(); len(down) > 0 {
-			e.Fatalf("step %s never ends: %v are down", s.ID, down)
+			e.Fatalf("step %s never finishes: %v are down", s.ID, down)
 		}
 	}
 	for _, id := range s.Payload.Targets {
 		p := e.pod(id)
 		switch {
 		case s.Payload.Condition == planner.ConditionRunning && (p == nil || p.why != ""):
-			e.Fatalf("step %s never ends: %s does not run", s.ID, id)
+			e.Fatalf("step %s never finishes: %s is not running", s.ID, id)
 		case s.Payload.Condition == planner.ConditionReady && (p == nil || !p.up):
-			e.Fatalf("step %s never ends: %s is not ready", s.ID, id)
+			e.Fatalf("step %s never finishes: %s is not ready", s.ID, id)
 		case s.Payload.Ordinal != nil && p.image != e.clusters[id.Cluster].sets[id.Pool].image:
-			e.Fatalf("step %s never ends: %s keeps template %s", s.ID, id, p.image)
+			e.Fatalf("step %s never finishes: %s still has template %s", s.ID, id, p.image)
 		}
 	}
 }

@@ -21,23 +21,23 @@ func TestRefusedEvacuations(t *testing.T) {
 		agreed bool
 		want   []string
 	}{
-		"all is well":       {usual(), false, nil},
-		"one is down there": {usual().change(func(w *world) { w.put("use1/bank", "pods=A,A~,A") }), false, nil},
-		"one is down elsewhere": {usual().change(func(w *world) {
+		"healthy":                         {usual(), false, nil},
+		"a replica is down in the region": {usual().change(func(w *world) { w.put("use1/bank", "pods=A,A~,A") }), false, nil},
+		"a replica is down in another region": {usual().change(func(w *world) {
 			w.put("euw1/bank", "pods=A,A~,A")
 		}), false, []string{"replicas-down"}},
-		"an update is not done": {usual().change(func(w *world) {
+		"update in progress": {usual().change(func(w *world) {
 			w.put("euw1/bank", "partition=1 pods=A,B,B")
 		}), false, []string{"update-pending"}},
-		"a cluster is silent": {usual().change(func(w *world) {
+		"a cluster is unreachable": {usual().change(func(w *world) {
 			w.clusters["euw1"].unreachable = "connection refused"
 		}), false, []string{"silent-cluster"}},
-		"another region is away": {evacuated(usual(), "euw1", time.Time{}), false, []string{"silent-cluster"}},
+		"another region is evacuated": {evacuated(usual(), "euw1", time.Time{}), false, []string{"silent-cluster"}},
 		"nothing is installed": {
 			newWorld(t, deployment(t, "cockroachdb", three, promised), "A"), false, []string{"not-installed"},
 		},
-		"nobody knows":                  {installed(t, deployment(t, "generic", three)), false, []string{"drill-unknown"}},
-		"nobody knows, and that is all": {installed(t, deployment(t, "generic", three)), true, nil},
+		"fault tolerance unknown":                {installed(t, deployment(t, "generic", three)), false, []string{"drill-unknown"}},
+		"fault tolerance unknown, with override": {installed(t, deployment(t, "generic", three)), true, nil},
 	} {
 		p := planner.BuildEvacuate(test.world.input(), planner.Evacuation{
 			Region: test.world.topology.RegionOf("use1"), Unavailable: test.agreed,
@@ -74,14 +74,14 @@ func TestRoomForAnEvacuation(t *testing.T) {
 		want      []string
 		notes     int // about it
 	}{
-		"enough":              {"300", "0.5", false, "", "", nil, 0},
-		"too little":          {"150", "0.5", false, "", "", []string{"no-room"}, 0},
-		"as agreed":           {"150", "0.9", true, "", "", nil, 0},
-		"nobody knows":        {"0", "0.9", false, "no answer", "", nil, 1},
-		"some are ended then": {"150", "0.5", false, "", "replicas=1 pods=A", []string{"no-room"}, 0},
-		"busy afterwards":     {"300", "0.55", false, "", "", nil, 1},
-		"too busy":            {"300", "0.7", false, "", "", []string{"no-room"}, 0},
-		"how busy, who knows": {"300", "NULL", false, "", "", nil, 0},
+		"enough":                           {"300", "0.5", false, "", "", nil, 0},
+		"insufficient capacity":            {"150", "0.5", false, "", "", []string{"no-room"}, 0},
+		"with override":                    {"150", "0.9", true, "", "", nil, 0},
+		"capacity unknown":                 {"0", "0.9", false, "no answer", "", nil, 1},
+		"some replicas already terminated": {"150", "0.5", false, "", "replicas=1 pods=A", []string{"no-room"}, 0},
+		"high load afterwards":             {"300", "0.55", false, "", "", nil, 1},
+		"overloaded afterwards":            {"300", "0.7", false, "", "", []string{"no-room"}, 0},
+		"load unknown":                     {"300", "NULL", false, "", "", nil, 0},
 	} {
 		w := installed(t, deployment(t, "cockroachdb", three, promised))
 		if test.pods != "" {
@@ -176,7 +176,7 @@ func TestPlansLeaveEvacuatedRegionsAlone(t *testing.T) {
 	said := at(func(s planner.Step) bool { return s.Payload.Hook == planner.HookRestored })
 	assert.Assert(t, said >= 0 && said < at(func(s planner.Step) bool {
 		return s.Kind == planner.KindScale
-	}), "a replica starts before that is on record")
+	}), "a replica starts before the restore is recorded")
 
 	in.Returns, in.Now = nil, time.Unix(1001, 0) // it was only for a while
 	assert.Equal(t, len(planner.Build(in).Away()), 0)

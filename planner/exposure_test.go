@@ -14,12 +14,12 @@ func TestExposureNow(t *testing.T) {
 		pool  string // in the words of world.put
 		slack int    // of five voters, two of which may be in one region
 	}{
-		"all serve":                              {"pods=A,A,A", 2},
-		"one is starting":                        {"pods=A,A,A~", 1},
-		"scaled away, and not serving":           {"replicas=1 pods=A,A~,A~", 0},
-		"scaled away, and gone but for a volume": {"replicas=1 claims=3 pods=A", 0},
-		"volumes beyond the topology":            {"claims=5 pods=A,A,A", 0},
-		"scaled away, and serving still":         {"replicas=2 pods=A,A,A", 2},
+		"all serving":                   {"pods=A,A,A", 2},
+		"one is starting":               {"pods=A,A,A~", 1},
+		"scaled down, not serving":      {"replicas=1 pods=A,A~,A~", 0},
+		"scaled down, only PVCs remain": {"replicas=1 claims=3 pods=A", 0},
+		"volumes beyond the topology":   {"claims=5 pods=A,A,A", 0},
+		"scaled down, still serving":    {"replicas=2 pods=A,A,A", 2},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestExposureNow(t *testing.T) {
 			}
 			got, plan := planner.ExposureNow(w.topology, states), planner.Build(in).Promise.Now
 			if got.Slack != test.slack || got.String() != plan.String() {
-				t.Errorf("%s, want slack %d; a plan says: %s", got, test.slack, plan)
+				t.Errorf("%s, want quorum margin %d; the plan reports: %s", got, test.slack, plan)
 			}
 		})
 	}

@@ -24,11 +24,11 @@ func TestUpgradeIsOpenByMost(t *testing.T) {
 		told []*regions.UpgradeRecord
 		want *regions.UpgradeRecord
 	}{
-		"none":                     {[]*regions.UpgradeRecord{nil, nil}, nil},
-		"one tells an early time":  {[]*regions.UpgradeRecord{at(0), at(9), at(9)}, at(9)},
-		"of two the later counts":  {[]*regions.UpgradeRecord{at(0), at(9)}, at(9)},
-		"one does not know it yet": {[]*regions.UpgradeRecord{at(9), at(-1)}, at(-1)},
-		"some have none":           {[]*regions.UpgradeRecord{nil, at(9), nil}, at(9)},
+		"none":                                 {[]*regions.UpgradeRecord{nil, nil}, nil},
+		"one cluster reports an early time":    {[]*regions.UpgradeRecord{at(0), at(9), at(9)}, at(9)},
+		"the later of two wins":                {[]*regions.UpgradeRecord{at(0), at(9)}, at(9)},
+		"one cluster has no time yet":          {[]*regions.UpgradeRecord{at(9), at(-1)}, at(-1)},
+		"some clusters have no upgrade record": {[]*regions.UpgradeRecord{nil, at(9), nil}, at(9)},
 	} {
 		var states []regions.ClusterState
 		for _, r := range test.told {

@@ -75,11 +75,11 @@ func TestForceManager(t *testing.T) {
 			if !slices.ContainsFunc(p.Objects, func(o planner.ObjectChange) bool {
 				return o.Cluster == "use1" && o.Object.Kind == "Service" && strings.Contains(o.Note, "kubectl-edit")
 			}) {
-				t.Errorf("the plan does not say over whom:\n%s", text(p))
+				t.Errorf("the plan does not name the overridden field manager:\n%s", text(p))
 			}
 			again, moved := planner.Continue(planner.Save(p, in), fought(t).input())
 			if len(moved) > 0 || len(again.Refusals) > 0 {
-				t.Errorf("saved, it forgets whom to force: %v %v", moved, again.Refusals)
+				t.Errorf("the saved plan loses the forced field managers: %v %v", moved, again.Refusals)
 			}
 		})
 	}
@@ -168,7 +168,7 @@ func TestRemovedByHand(t *testing.T) {
 	}
 	w.run(p)
 	if again := w.build(); !again.Empty() || len(again.Notes) > 0 {
-		t.Errorf("it is not made again:\n%s", text(again))
+		t.Errorf("the object is not recreated:\n%s", text(again))
 	}
 }
 
@@ -188,7 +188,7 @@ func TestAdoptReplicas(t *testing.T) {
 	}
 	w.run(p)
 	if managers := w.clusters["use1"].sets["bank"].managers; !slices.Equal(managers, []string{planner.RolloutManager}) {
-		t.Errorf("replicas stay with %v", managers)
+		t.Errorf("replicas is still managed by %v", managers)
 	}
 }
 

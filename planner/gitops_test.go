@@ -52,11 +52,11 @@ func TestDeletingAStatefulSetUnderGitOps(t *testing.T) {
 		change func(*planner.Input)
 		want   outcome
 	}{
-		"protected":            {func(*planner.Input) {}, outcome{Refusals: 3, Deleting: 3}},
-		"with restarts":        {restartToGrow, outcome{Refusals: 3, Deleting: 6}},
-		"new disks":            {func(in *planner.Input) { in.NewDisks = true }, outcome{Refusals: 3, Deleting: 3}},
-		"marks on the Service": {moveMarksToService, outcome{Refusals: 3, Deleting: 3}},
-		"suspended":            {func(in *planner.Input) { in.GitOpsSuspended = true }, outcome{Deleting: 3, Notes: 3}},
+		"protected":                   {func(*planner.Input) {}, outcome{Refusals: 3, Deleting: 3}},
+		"with restarts":               {restartToGrow, outcome{Refusals: 3, Deleting: 6}},
+		"new volumes only":            {func(in *planner.Input) { in.NewDisks = true }, outcome{Refusals: 3, Deleting: 3}},
+		"GitOps marks on the Service": {moveMarksToService, outcome{Refusals: 3, Deleting: 3}},
+		"suspended":                   {func(in *planner.Input) { in.GitOpsSuspended = true }, outcome{Deleting: 3, Notes: 3}},
 		"unprotected": {
 			func(in *planner.Input) { in.Topology.Spec.ScaleInProtection, in.RestartToGrow = "", true }, outcome{Deleting: 6, Notes: 3},
 		},

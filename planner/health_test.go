@@ -84,7 +84,7 @@ func TestDown(t *testing.T) {
 	}
 	down := Down([]regions.ClusterState{state})
 	if len(down) != 3 || !down[id(1)] || !down[id(2)] || !down[id(3)] {
-		t.Errorf("down are %v", down)
+		t.Errorf("replicas down: %v", down)
 	}
 }
 

@@ -30,11 +30,12 @@ func TestHookJobs(t *testing.T) {
 		refused     bool
 	}{
 		"a hook": {map[string]any{"helm.sh/hook": "post-install"}, false},
-		"that says when": {
+		"hook with a delete policy": {
 			map[string]any{"helm.sh/hook": "post-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"}, false,
 		},
-		"that stays":          {map[string]any{"helm.sh/hook": "post-install", "helm.sh/hook-delete-policy": "hook-succeeded"}, true},
-		"a Job of one's own":  {map[string]any{}, true},
+		"hook that is not deleted before creation": {map[string]any{"helm.sh/hook": "post-install",
+			"helm.sh/hook-delete-policy": "hook-succeeded"}, true},
+		"plain Job":           {map[string]any{}, true},
 		"without annotations": {nil, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -75,19 +75,20 @@ func TestCourseOfLeavers(t *testing.T) {
 		"one cluster of a region": {
 			"etcd", "us: use1*2; west: usw1*2; eu: ase1*2 euw1*1", func(c *crew) { c.leaves(five) }, members + "ase1/withdraw ase1/forget",
 		},
-		"before another one comes": {
+		"before another cluster is added": {
 			"etcd", fourRegions, func(c *crew) { c.leaves(five + "; south: sa1*1") },
 			members + "ase1/withdraw ase1/forget sa1/namespace sa1/list sa1/join/bank-0",
 		},
-		"no replicas, of any database": {"generic", five + "; asia: ase1*0", func(c *crew) { c.leaves(five) }, "ase1/withdraw ase1/forget"},
-		"only the records are left":    {"etcd", fourRegions, func(c *crew) { c.leaves(five); c.empties("ase1", true) }, "ase1/forget"},
+		"no replicas, generic profile": {"generic", five + "; asia: ase1*0", func(c *crew) { c.leaves(five) },
+			"ase1/withdraw ase1/forget"},
+		"only the recorded state remains": {"etcd", fourRegions, func(c *crew) { c.leaves(five); c.empties("ase1", true) }, "ase1/forget"},
 		"emptied": {
 			"etcd", fourRegions, func(c *crew) { c.leaves(five); c.empties("ase1", false) }, "expel ase1/forget",
 		},
 		"lost": {
 			"etcd", fourRegions, func(c *crew) { c.leaves(five); c.loses("asia", "ase1") }, "expel ase1/forget",
 		},
-		"evacuated, and silent": {"cockroachdb", fourRegions, func(c *crew) {
+		"evacuated and unreachable": {"cockroachdb", fourRegions, func(c *crew) {
 			c.leaves(five)
 			c.evacuates("ase1")
 			c.clusters["ase1"].unreachable = "no route"
@@ -107,7 +108,7 @@ func TestCourseOfLeavers(t *testing.T) {
 			assert.DeepEqual(t, refused(planner.BuildRenewal(c.in())), []string{"rotation-refused"}) // its topology may be outdated
 			reach := reachable(p)
 			for _, s := range p.Steps {
-				assert.Assert(t, !s.Traits().Overlay || reach[s.ID]["ase1/forget"], "%s may shut the members out", s.ID)
+				assert.Assert(t, !s.Traits().Overlay || reach[s.ID]["ase1/forget"], "%s may cut off the members", s.ID)
 			}
 		})
 	}
@@ -119,32 +120,32 @@ func TestRefusedLeavers(t *testing.T) {
 		profile, layout, want string
 		edit                  func(*crew)
 	}{
-		"it does not answer": {
+		"the cluster is unreachable": {
 			"etcd", fourRegions, "silent-cluster", func(c *crew) { c.leaves(five); c.clusters["ase1"].unreachable = "no" },
 		},
-		"another one doesn't": {
+		"another cluster is unreachable": {
 			"etcd", fourRegions, "silent-cluster", func(c *crew) { c.leaves(five); c.clusters["euw1"].unreachable = "no" },
 		},
-		"another one is evacuated": {"etcd", fourRegions, "silent-cluster", func(c *crew) { c.leaves(five); c.evacuates("euw1") }},
-		"it is another cluster": {
+		"another cluster is evacuated": {"etcd", fourRegions, "silent-cluster", func(c *crew) { c.leaves(five); c.evacuates("euw1") }},
+		"the context points to a different cluster": {
 			"etcd", fourRegions, "wrong-cluster", func(c *crew) { c.leaves(five); c.clusters["ase1"].state.UID = "x" },
 		},
-		"the promise needs it": {
+		"required by the survival goal": {
 			"etcd", five, "breaks-promise", func(c *crew) { c.leaves(two+"; south: sa1*1", "survive: {failure: region}") },
 		},
-		"nobody knows how its members leave": {"generic", fourRegions, "scale-in", func(c *crew) { c.leaves(five) }},
-		"nor if it is lost": {
+		"the profile cannot remove members": {"generic", fourRegions, "scale-in", func(c *crew) { c.leaves(five) }},
+		"lost, and the profile cannot remove members": {
 			"generic", fourRegions, "scale-in", func(c *crew) { c.leaves(five); c.loses("asia", "ase1") },
 		},
-		"the lock needs it": {
+		"required by the lock quorum": {
 			"cockroachdb", "us: use1*3; asia: ase1*1", "no-majority", func(c *crew) { c.leaves("us: use1*3"); c.loses("asia", "ase1") },
 		},
-		"it is lost, and a replica elsewhere is down": {"etcd", fourRegions, "replicas-down", func(c *crew) {
+		"lost, and a replica elsewhere is down": {"etcd", fourRegions, "replicas-down", func(c *crew) {
 			c.leaves(five)
 			c.loses("asia", "ase1")
 			c.put("usw1/bank", "pods=A,A~")
 		}},
-		"a replace meanwhile": {"etcd", fourRegions, "dropped-cluster", func(c *crew) { c.leaves(five); c.replace = "use1/bank-0" }},
+		"concurrent replace": {"etcd", fourRegions, "dropped-cluster", func(c *crew) { c.leaves(five); c.replace = "use1/bank-0" }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCrew(t, tt.profile, tt.layout)

@@ -104,7 +104,7 @@ func course(t *testing.T, p *planner.Plan) string {
 	var ids []string
 	for _, s := range p.Steps {
 		if last != "" && !reach[s.ID][last] && !s.Traits().First {
-			t.Errorf("step %s may run beside %s", s.ID, last)
+			t.Errorf("step %s may run concurrently with %s", s.ID, last)
 		}
 		if traits := s.Traits(); traits.Counts || traits.Removes {
 			last = s.ID
@@ -123,57 +123,59 @@ func TestCourseOfMoves(t *testing.T) {
 		want            string
 	}{
 		"nothing to do": {"etcd", five, func(*crew) {}, ""},
-		"regions grow in turn": {
+		"regions scale up in turn": {
 			"etcd", static, func(c *crew) { c.wants("us: use1*3; west: usw1*3; eu: euw1*1") },
 			"use1/join/bank-1 usw1/join/bank-1 use1/join/bank-2 usw1/join/bank-2",
 		},
-		"members leave one by one": {
+		"members are removed one by one": {
 			"etcd", five, func(c *crew) { c.wants(static) }, "use1/remove/bank-1 use1/shrink/bank-1 usw1/remove/bank-1 usw1/shrink/bank-1",
 		},
-		"one that is down leaves first": {
+		"a down member is removed first": {
 			"etcd", five, func(c *crew) { c.wants(static); c.put("usw1/bank", "pods=A,A~") },
 			"usw1/remove/bank-1 usw1/shrink/bank-1 use1/remove/bank-1 use1/shrink/bank-1",
 		},
-		"nodes leave together": {
+		"nodes are decommissioned together": {
 			"cockroachdb", three, func(c *crew) { c.wants(five) },
 			"remove use1/shrink/bank-2 usw1/shrink/bank-2 euw1/shrink/bank-2 euw1/shrink/bank-1",
 		},
-		"new ones come first": {
+		"additions precede removals": {
 			"cockroachdb", five, func(c *crew) { c.wants("us: use1*1; west: usw1*2; eu: euw1*2") },
 			"euw1/scale/bank-1 remove use1/shrink/bank-1",
 		},
-		"a removal is taken back": {
+		"a removal is cancelled": {
 			"cockroachdb", three, func(c *crew) { c.moves("use1/bank-2", regions.MoveLeaves); c.member("use1/bank-2").Leaving = true },
 			"recall",
 		},
-		"one that is gone comes anew": {
+		"a removed node is recreated": {
 			"cockroachdb", three, func(c *crew) { c.moves("use1/bank-2", regions.MoveLeaves); c.member("use1/bank-2").Gone = true },
 			"remove use1/shrink/bank-2 use1/scale/bank-2",
 		},
-		"a learner is let in": {
+		"a learner is promoted": {
 			"etcd", five, func(c *crew) { c.member("use1/bank-1").Learner = true; c.put("use1/bank", "pods=A,A~") }, "use1/join/bank-1",
 		},
-		"a pod that others started is let in": {
+		"an externally started pod is added": {
 			"etcd", static, func(c *crew) {
 				c.wants("us: use1*2; west: usw1*1; eu: euw1*1")
 				c.put("use1/bank", "replicas=2 partition=2 pods=A,A~")
 			}, "use1/join/bank-1",
 		},
-		"a missing list":   {"etcd", static, func(c *crew) { c.clusters["usw1"].state.MemberList = &regions.MemberList{} }, "usw1/list"},
-		"all have founded": {"etcd", static, (*crew).founding, "use1/list usw1/list euw1/list"},
-		"a founder is late": {
+		"missing member list": {"etcd", static, func(c *crew) { c.clusters["usw1"].state.MemberList = &regions.MemberList{} },
+			"usw1/list"},
+		"all members have bootstrapped": {"etcd", static, (*crew).founding, "use1/list usw1/list euw1/list"},
+		"an initial member is late": {
 			"etcd", static, func(c *crew) {
 				c.founding()
 				c.member("euw1/bank-0").Started = false
 				c.put("euw1/bank", "replicas=0 claims=0 pods=.")
 			}, "euw1/scale/bank-0 use1/close usw1/close euw1/close",
 		},
-		"a member without a disk is not started": {"etcd", static, func(c *crew) { c.put("euw1/bank", "replicas=0 claims=0 pods=.") }, ""},
+		"a member without a volume is not started": {"etcd", static, func(c *crew) { c.put("euw1/bank", "replicas=0 claims=0 pods=.") },
+			""},
 		"a member is replaced": {
 			"etcd", static, func(c *crew) { c.replace = "usw1/bank-0" },
 			"usw1/give-up/bank-0 usw1/remove/bank-0 usw1/disk/bank-0 usw1/join/bank-0",
 		},
-		"a founder that never started is replaced": {
+		"an initial member that never started is replaced": {
 			"etcd", static, func(c *crew) {
 				c.founding()
 				c.replace, c.member("euw1/bank-0").Started = "euw1/bank-0", false
@@ -183,7 +185,7 @@ func TestCourseOfMoves(t *testing.T) {
 		"a node is replaced": {
 			"cockroachdb", three, func(c *crew) { c.replace = "usw1/bank-0" }, "usw1/give-up/bank-0 usw1/disk/bank-0 usw1/remove/bank-0",
 		},
-		"a node that has its new disk keeps it": {
+		"a node keeps its new volume": {
 			"cockroachdb", three, func(c *crew) {
 				c.replace = "usw1/bank-0"
 				c.members = append(c.members, regions.DatabaseMember{ID: "10", Replica: named(c, c.replace), Started: true, Live: true})
@@ -280,10 +282,10 @@ func TestWhoMayFound(t *testing.T) {
 		edit   func(*crew)
 		founds bool
 	}{
-		"nothing is there":  {func(*crew) {}, true},
-		"a disk is left":    {func(c *crew) { c.leaveVolumes("euw1", 1) }, false},
-		"a list was closed": {func(c *crew) { c.list("euw1", regions.ClosedList()) }, false},
-		"a founder has begun": {func(c *crew) {
+		"nothing exists":           {func(*crew) {}, true},
+		"a volume remains":         {func(c *crew) { c.leaveVolumes("euw1", 1) }, false},
+		"a member list was closed": {func(c *crew) { c.list("euw1", regions.ClosedList()) }, false},
+		"an initial member has started": {func(c *crew) {
 			c.leaveVolumes("euw1", 1)
 			c.list("euw1", kustomize.FoundingList(c.topology, c.profile))
 		}, true},
@@ -292,7 +294,7 @@ func TestWhoMayFound(t *testing.T) {
 		tt.edit(c)
 		p := c.plan()
 		if founds := slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Payload.Founds }); founds != tt.founds {
-			t.Errorf("%s: founds is %t:\n%s", name, founds, text(p))
+			t.Errorf("%s: bootstraps is %t:\n%s", name, founds, text(p))
 		}
 	}
 }

@@ -14,11 +14,11 @@ func TestOrderedReadyIsNoted(t *testing.T) {
 		profile, layout string
 		want            []string // the pools noted
 	}{
-		"several clusters":        {"generic", "us: use1=db:2,proxy:1; eu: euw1=db:1,proxy:1", []string{"db"}},
-		"twice":                   {"generic", "us: use1=db:2; eu: euw1=db:3", []string{"db"}},
-		"one cluster":             {"generic", "us: use1=db:3; eu: euw1=db:0", nil},
-		"one replica in each":     {"generic", "us: use1=db:1; eu: euw1=db:1", nil},
-		"a profile that is right": {"cockroachdb", three, nil},
+		"several clusters":                  {"generic", "us: use1=db:2,proxy:1; eu: euw1=db:1,proxy:1", []string{"db"}},
+		"twice":                             {"generic", "us: use1=db:2; eu: euw1=db:3", []string{"db"}},
+		"one cluster":                       {"generic", "us: use1=db:3; eu: euw1=db:0", nil},
+		"one replica in each":               {"generic", "us: use1=db:1; eu: euw1=db:1", nil},
+		"a profile with the correct policy": {"cockroachdb", three, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -34,24 +34,25 @@ func TestPassing(t *testing.T) {
 		early  bool
 		refuse string
 	}{
-		"nothing is in the way":      {fresh(), false, false, ""},
-		"everything goes":            {fresh().change(going("use1", "usw1", "euw1")), true, false, "silent-cluster"},
-		"one goes, the others go on": {usual().change(going("euw1")), false, false, ""},
-		"one goes, another is silent": {fresh().change(going("euw1")).change(func(w *world) {
+		"no obstacle":                    {fresh(), false, false, ""},
+		"all namespaces are terminating": {fresh().change(going("use1", "usw1", "euw1")), true, false, "silent-cluster"},
+		"one namespace is terminating, the others continue": {usual().change(going("euw1")), false, false, ""},
+		"one namespace is terminating, another cluster is unreachable": {fresh().change(going("euw1")).change(func(w *world) {
 			w.clusters["use1"].unreachable = "EOF"
 		}), false, false, "silent-cluster"},
-		"the namespace began to go": {
+		"the namespace has just started terminating": {
 			fresh().change(answers(`services "bank" is forbidden: unable to create new content in namespace bank because it is being terminated`)), true, true, "not-yet",
 		},
-		"nobody has counted a quota yet": {
+		"quota status is not computed yet": {
 			fresh().change(answers(`services "bank" is forbidden: status unknown for quota: compute, resources: services`)), true, true,
 			"not-yet",
 		},
 		"the server has just started": {
 			fresh().change(answers(`services "bank" is forbidden: not yet ready to handle request`)), true, true, "not-yet",
 		},
-		"an older one goes":   {usual().change(answers(`object is being deleted: services "bank" already exists`)), true, true, "not-yet"},
-		"the object is wrong": {fresh().change(answers("spec.ports: Required value")), false, false, "rejected"},
+		"a previous object is terminating": {usual().change(answers(`object is being deleted: services "bank" already exists`)), true,
+			true, "not-yet"},
+		"the object is invalid": {fresh().change(answers("spec.ports: Required value")), false, false, "rejected"},
 	} {
 		in := test.world.input()
 		p := planner.Build(in)

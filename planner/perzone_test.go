@@ -72,10 +72,10 @@ func TestPerZoneOrder(t *testing.T) {
 			additions = append(additions, touched(w, w.build(), planner.KindScale))
 		}
 		if !slices.Equal(updates[0], updates[1]) {
-			r.Fatalf("updates go\n%v with one set and\n%v with one a zone", updates[0], updates[1])
+			r.Fatalf("update order is\n%v with one StatefulSet and\n%v with one per zone", updates[0], updates[1])
 		}
 		if !slices.Equal(additions[0], additions[1]) {
-			r.Fatalf("additions go\n%v with one set and\n%v with one a zone", additions[0], additions[1])
+			r.Fatalf("scale-up order is\n%v with one StatefulSet and\n%v with one per zone", additions[0], additions[1])
 		}
 	})
 }
@@ -114,7 +114,7 @@ func TestLocalityChanged(t *testing.T) {
 		w.topology = deployment(w, "cockroachdb", three, "locality: {zone: none}")
 	})
 	if got := refused(w.build()); len(got) > 0 {
-		t.Errorf("one set stays one set, and is refused with %v", got)
+		t.Errorf("keeping a single StatefulSet is refused with %v", got)
 	}
 }
 
@@ -133,14 +133,14 @@ func TestZonesOfSetsStay(t *testing.T) {
 		code  string
 		moves int
 	}{
-		"a zone fewer": {func(t *regions.Topology) {
+		"zone removed": {func(t *regions.Topology) {
 			t.Spec.Regions[0].Clusters[0].Zones = []string{"use1-a", "use1-b"}
 		}, "dropped-statefulset", 0},
-		"another order": {func(t *regions.Topology) { slices.Reverse(t.Spec.Regions[0].Clusters[0].Zones) }, "", 1},
-		"a zone more, too few replicas": {func(t *regions.Topology) {
+		"zones reordered": {func(t *regions.Topology) { slices.Reverse(t.Spec.Regions[0].Clusters[0].Zones) }, "", 1},
+		"zone added, too few replicas": {func(t *regions.Topology) {
 			t.Spec.Regions[0].Clusters[0].Zones = append(t.Spec.Regions[0].Clusters[0].Zones, "use1-d")
 		}, "", 1},
-		"a zone more": {func(t *regions.Topology) {
+		"zone added": {func(t *regions.Topology) {
 			c := &t.Spec.Regions[0].Clusters[0]
 			c.Zones, c.Replicas = append(c.Zones, "use1-d"), 7
 		}, "", 0},
@@ -190,7 +190,7 @@ func TestPodLabelNeeds(t *testing.T) {
 		if got := strings.Join(refused(p), " "); got != tt.code {
 			t.Errorf("%q, %q: refused with %q, want %q", tt.version, tt.copied, got, tt.code)
 		}
-		fmt.Fprintf(&said, "version %q, zone %q, why not known %q:\n%s", tt.version, tt.copied, tt.unknown, remarks(p))
+		fmt.Fprintf(&said, "version %q, zone %q, reason unknown %q:\n%s", tt.version, tt.copied, tt.unknown, remarks(p))
 		w.topology = zoned(t, three)
 		if got := refused(w.build()); len(got) > 0 {
 			t.Errorf("%q: a StatefulSet per zone is refused with %v", tt.version, got)

@@ -32,25 +32,25 @@ func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
 		waits  bool
 		remark bool // the plan says something about nodes
 	}{
-		"there is a node": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
+		"a node is available": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated = some, some
 		}, false, false},
-		"there is none": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
+		"no node is available": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated = none, none
 		}, true, true},
-		"the new template finds one": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
+		"the new template fits a node": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated = none, some
 		}, false, false},
-		"the new template leads nowhere": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
+		"the new template fits no node": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated = some, none
 		}, true, true},
-		"it is down anyway": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
+		"the replica is already down": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated, p.Ready = none, none, false
 		}, false, false},
-		"nodes will come": {func(in *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
+		"nodes are expected": {func(in *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated, in.ExpectNodes = none, none, true
 		}, false, true},
-		"nodes may not be listed": {func(_ *planner.Input, s *regions.ClusterState, _ *regions.PodState) {
+		"listing nodes is forbidden": {func(_ *planner.Input, s *regions.ClusterState, _ *regions.PodState) {
 			s.Nodes, s.NotLooked = nil, []string{regions.NotLookedNodes}
 		}, false, true},
 	} {
@@ -65,11 +65,11 @@ func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
 		}
 		said := slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, "be rescheduled") })
 		if len(p.Refusals) > 0 || len(awaited) > 0 != test.waits || said != test.remark {
-			t.Errorf("%s: waits for %q, says %t, is refused with %v", name, awaited, said, p.Refusals)
+			t.Errorf("%s: waits for %q, noted %t, refused with %v", name, awaited, said, p.Refusals)
 		}
 		for _, node := range awaited {
 			if !slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, node) }) {
-				t.Errorf("%s: the plan does not say that it waits for %s", name, node)
+				t.Errorf("%s: the plan does not note the wait for %s", name, node)
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func TestCordonedNodesMakeNoZone(t *testing.T) {
 	zone := installed(t, deployment(t, "cockroachdb", three, promised)).clusters["use1"].state.Nodes[1].Zone
 	for _, notes := range [][]string{cordoned(zone), cordoned("")} {
 		if !slices.ContainsFunc(notes, func(note string) bool { return strings.Contains(note, zone) }) {
-			t.Errorf("nobody says that zone %s takes no pods: %q", zone, notes)
+			t.Errorf("no note reports that zone %s is unschedulable: %q", zone, notes)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func TestAnyPlan(t *testing.T) {
 		w := anyWorld(r)
 		p := w.build()
 		if first, second := encoded(r, p), encoded(r, w.build()); first != second {
-			r.Fatalf("two plans of one input:\n%s\nand\n%s", first, second)
+			r.Fatalf("the same input gave two plans:\n%s\nand\n%s", first, second)
 		}
 		checkPlan(r, p)
 		if len(p.Refusals) > 0 { // too small to restart anything, or to lose another replica beside those that are down
@@ -101,7 +101,7 @@ func TestAnyPlan(t *testing.T) {
 		}
 		w.run(p)
 		if again := w.build(); !again.Empty() {
-			r.Fatalf("after the run there is more to do:\n%s\nthe plan was:\n%s", text(again), text(p))
+			r.Fatalf("steps remain after the run:\n%s\nthe plan was:\n%s", text(again), text(p))
 		}
 	})
 }
@@ -118,7 +118,7 @@ func TestAnySilence(t *testing.T) {
 		checkPlan(r, p)
 		for _, s := range p.Steps {
 			if s.Cluster == gone || s.Kind == planner.KindInit {
-				r.Fatalf("step %s is planned while %s is silent", s.ID, gone)
+				r.Fatalf("step %s is planned while %s is unreachable", s.ID, gone)
 			}
 		}
 	})
@@ -140,7 +140,7 @@ func TestUsualUpdate(t *testing.T) {
 		n++
 		e := s.Exposure
 		if !e.Survives["node"] || !e.Survives["zone"] || e.Survives["region"] || len(e.Survives) != 3 || e.Slack != 1 {
-			t.Errorf("step %s leaves %v, slack %d", s.ID, e.Survives, e.Slack)
+			t.Errorf("step %s leaves %v, quorum margin %d", s.ID, e.Survives, e.Slack)
 		}
 	}
 	if n != 9 || p.Summary.Disruptive != 9 {

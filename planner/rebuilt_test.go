@@ -71,12 +71,12 @@ func TestSavedRebuiltWord(t *testing.T) {
 		t.Fatal(err)
 	}
 	if p, moved := planner.Continue(saved, w.input()); len(moved)+len(p.Refusals) > 0 || p.Steps[0].Payload.Hook != planner.HookRebuilt {
-		t.Errorf("it goes on with %v, refused with %v, moved %v", p.Steps, p.Refusals, moved)
+		t.Errorf("continues with %v, refused with %v, changed %v", p.Steps, p.Refusals, moved)
 	}
 	w.clusters["use1"].state.UID = "third"
 	if _, moved := planner.Continue(saved, w.input()); !slices.ContainsFunc(moved, func(m planner.Moved) bool {
 		return m.Code == "cluster" && m.Cluster == "use1"
 	}) {
-		t.Errorf("it was rebuilt once more, and what moved is %v", moved)
+		t.Errorf("after a second rebuild, the changes are %v", moved)
 	}
 }

@@ -20,7 +20,7 @@ func TestTakenBackRefusal(t *testing.T) {
 		w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to("B"))
 		takesBack := planner.SetsDigest(w.input().Desired)
 		for _, cluster := range []string{"use1", "usw1"} {
-			assert.Equal(t, len(w.build().Refusals), 0, "before most clusters tell of it")
+			assert.Equal(t, len(w.build().Refusals), 0, "before a majority of clusters record the rollback")
 			state := &w.clusters[cluster].state
 			var err error
 			state.Record.Runs, err = state.Record.Runs.With(regions.RunRecord{

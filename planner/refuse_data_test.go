@@ -52,7 +52,7 @@ func TestRefusedShrinking(t *testing.T) {
 func TestLongerPoolName(t *testing.T) {
 	w := installed(t, deployment(t, "generic", "us: use1=bank:1,big-bank:3; eu: euw1=bank:1,big-bank:3"))
 	if p := w.build(); !p.Empty() || len(p.Notes) > 0 {
-		t.Errorf("more to do:\n%s", text(p))
+		t.Errorf("steps remain:\n%s", text(p))
 	}
 	delete(w.clusters["use1"].sets, "big-bank")
 	for _, claim := range []string{"data-big-bank-0", "data-big-bank-1", "data-big-bank-2"} {
@@ -87,7 +87,7 @@ func TestEmptiedRegion(t *testing.T) {
 		t.Errorf("replicas move in the order %v", moved)
 	}
 	if e := p.Promise.AtRest; !e.Survives[regions.FailureRegion] {
-		t.Errorf("at rest, with all of them up: %s", e)
+		t.Errorf("in steady state, with all replicas up: %s", e)
 	}
 	w.run(p)
 }
@@ -124,7 +124,7 @@ func TestUnfinishedInit(t *testing.T) {
 	w := begun(t) // with its own template it goes on
 	w.run(w.build())
 	if again := w.build(); !again.Empty() {
-		t.Errorf("more to do:\n%s", text(again))
+		t.Errorf("steps remain:\n%s", text(again))
 	}
 }
 
@@ -154,11 +154,11 @@ func TestNotLooked(t *testing.T) {
 		}
 	}
 	if p := crashed(t, topology, "euw1/names").change(blinkered).build(); len(p.Refusals) > 0 {
-		t.Errorf("on record in this namespace already: %v", p.Refusals)
+		t.Errorf("already recorded in this namespace: %v", p.Refusals)
 	}
 	p = newWorld(t, topology, "A").change(func(w *world) { w.clusters["use1"].state.NotLooked = []string{"nodes"} }).build()
 	if len(p.Refusals) > 0 {
-		t.Errorf("nodes do not matter to it: %v", p.Refusals)
+		t.Errorf("nodes should not matter: %v", p.Refusals)
 	}
 }
 
@@ -173,13 +173,13 @@ func TestWrongClusters(t *testing.T) {
 	}
 	got := planner.WrongClusters(topology, states)
 	if len(got) != 1 || got[0].Cluster != "usw1" || got[0].Code != "wrong-cluster" || !strings.Contains(got[0].Message, "UID west") {
-		t.Errorf("wrong are %v", got)
+		t.Errorf("wrong clusters: %v", got)
 	}
 	states[0].Record = regions.Record{}
 	if got := planner.WrongClusters(topology, states); len(got) != 1 || !strings.Contains(got[0].Message, `"usw1" and "euw1"`) {
-		t.Errorf("wrong are %v", got)
+		t.Errorf("wrong clusters: %v", got)
 	}
 	if got := planner.WrongClusters(topology, states[1:]); len(got) > 0 {
-		t.Errorf("wrong are %v", got)
+		t.Errorf("wrong clusters: %v", got)
 	}
 }

@@ -59,17 +59,18 @@ func TestSharedNames(t *testing.T) {
 		refused      bool
 		noted        bool
 	}{
-		"grown from one cluster": {one, grown, everywhere(inside), nil, true, false},
-		"installed":              {"", grown, everywhere(inside), nil, true, false},
-		"short names":            {one, grown, everywhere("$(hostname)"), nil, true, false},
-		"names in the zone":      {one, grown, unique, nil, false, false},
-		"names in the zone, but for those that run": {one, grown, but("use1", inside), nil, true, false},
-		"the same name twice":                       {one, grown, but("usw1", unique["euw1"]), nil, true, false},
-		"clusters that call themselves otherwise":   {one, grown, everywhere(inside), domains, false, false},
-		"a name that only a pod could tell":         {one, grown, everywhere("$(cat /etc/name)"), nil, false, false},
-		"all run already":                           {grown, grown, everywhere(inside), nil, false, true},
-		"all run already, and one more is added":    {grown, "us: use1*3; west: usw1*4; eu: euw1*4", everywhere(inside), nil, true, true},
-		"all run already, and one is added by itself": {
+		"expanded from one cluster": {one, grown, everywhere(inside), nil, true, false},
+		"installed":                 {"", grown, everywhere(inside), nil, true, false},
+		"short names":               {one, grown, everywhere("$(hostname)"), nil, true, false},
+		"names in the DNS zone":     {one, grown, unique, nil, false, false},
+		"names in the DNS zone, except for running replicas": {one, grown, but("use1", inside), nil, true, false},
+		"the same name twice":                                {one, grown, but("usw1", unique["euw1"]), nil, true, false},
+		"distinct cluster domains":                           {one, grown, everywhere(inside), domains, false, false},
+		"a name known only inside the pod":                   {one, grown, everywhere("$(cat /etc/name)"), nil, false, false},
+		"all already running":                                {grown, grown, everywhere(inside), nil, false, true},
+		"all already running, one added in two clusters": {grown, "us: use1*3; west: usw1*4; eu: euw1*4", everywhere(inside), nil,
+			true, true},
+		"all already running, one added in one cluster": {
 			grown, "us: use1*3; west: usw1*3; eu: euw1*4", everywhere(inside), nil, false, true,
 		},
 	} {

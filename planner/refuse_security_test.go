@@ -26,14 +26,14 @@ func TestRefuseChangedSecurity(t *testing.T) {
 		runs, wanted     security
 		founded, refused bool
 	}{
-		"certificates for a database without":     {insecure, secure, true, true},
-		"none for a database with them":           {secure, insecure, true, true},
-		"as it runs":                              {secure, secure, true, false},
-		"before the initialisation":               {insecure, secure, false, false},
-		"first optional ones":                     {insecure, eitherWay, true, false},
-		"then required ones":                      {eitherWay, secure, true, false},
-		"optional ones, after they were required": {secure, eitherWay, true, false},
-		"none, after they were optional":          {eitherWay, insecure, true, false},
+		"disabled to required":      {insecure, secure, true, true},
+		"required to disabled":      {secure, insecure, true, true},
+		"unchanged":                 {secure, secure, true, false},
+		"before the initialisation": {insecure, secure, false, false},
+		"disabled to optional":      {insecure, eitherWay, true, false},
+		"optional to required":      {eitherWay, secure, true, false},
+		"required to optional":      {secure, eitherWay, true, false},
+		"optional to disabled":      {eitherWay, insecure, true, false},
 	} {
 		topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}}
 		pic := &picture{initialised: test.founded, Input: Input{

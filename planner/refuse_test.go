@@ -171,7 +171,7 @@ func checkRefusals(t *testing.T, file string, tests []refusal) {
 		test.edit(w)
 		p := w.build()
 		if got := refused(p); !slices.Equal(got, []string{test.code}) {
-			t.Fatalf("%s: refused with %v, want %s alone\n%s", test.name, got, test.code, text(p))
+			t.Fatalf("%s: refused with %v, want only %s\n%s", test.name, got, test.code, text(p))
 		}
 		if p.Empty() {
 			t.Errorf("%s: a refused plan counts as empty", test.name)
@@ -200,15 +200,15 @@ func edited(cluster string, edit func(*regions.ObjectState)) func(*world) {
 func TestNotRefused(t *testing.T) {
 	tests := map[string]func(w *world){
 		"provider's version": func(w *world) { w.clusters["use1"].state.ServerVersion = "v1.35.0-gke.100" },
-		"one record knows another cluster": func(w *world) {
+		"one state ConfigMap lists another cluster": func(w *world) {
 			w.clusters["use1"].state.Record.Clusters["gone"] = "uid"
 		},
-		"one record has another zone": func(w *world) {
+		"one state ConfigMap has another DNS zone": func(w *world) {
 			w.clusters["use1"].state.Record.Database.Zone = "evil.example.com"
 		},
-		"unknown version":        func(w *world) { w.clusters["use1"].state.ServerVersion = "" },
-		"nodes may not be seen":  func(w *world) { w.clusters["use1"].state.Nodes = nil },
-		"served by another name": reversion,
+		"unknown version":                  func(w *world) { w.clusters["use1"].state.ServerVersion = "" },
+		"nodes cannot be listed":           func(w *world) { w.clusters["use1"].state.Nodes = nil },
+		"served under another API version": reversion,
 		"a neighbour's namespace": func(w *world) {
 			w.clusters["use1"].state.ElsewhereNamespaces = []string{"bank"}
 		},

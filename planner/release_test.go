@@ -42,7 +42,7 @@ func TestBuildRelease(t *testing.T) {
 		p := planner.BuildRelease(test.world.input(), []string{"use1"}, test.takeBack)
 		checkEncoding(t, p)
 		if p.Summary.Disruptive > 0 {
-			t.Errorf("%s: it restarts %d replicas", test.name, p.Summary.Disruptive)
+			t.Errorf("%s: the plan restarts %d replicas", test.name, p.Summary.Disruptive)
 		}
 		fmt.Fprintf(&said, "%s:\n", test.name)
 		for _, s := range p.Steps {
@@ -58,7 +58,7 @@ func TestReleasedIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	w := releasedWorld(t)
 	if p := w.build(); !p.Empty() || len(p.Notes) != 1 {
-		t.Errorf("the plan fights a release:\n%s", text(p))
+		t.Errorf("the plan undoes the release:\n%s", text(p))
 	}
 	for _, c := range []string{"usw1", "euw1"} {
 		w.put(c+"/bank", "template=B current=B pods=B,B,B")
@@ -67,7 +67,7 @@ func TestReleasedIsLeftAlone(t *testing.T) {
 	w.image = "B"
 	for _, s := range w.build().Steps {
 		if s.Disruptive() || s.Kind == planner.KindPartition {
-			t.Errorf("step %s disturbs a released pool", s.ID)
+			t.Errorf("step %s disrupts a released pool", s.ID)
 		}
 	}
 }
@@ -90,11 +90,11 @@ func TestReleasedIsTakenBack(t *testing.T) {
 				return s.Kind == planner.KindApply || s.Kind == planner.KindScale
 			})
 			if at < 0 || name == "a new template" && at > first {
-				t.Fatalf("the hold is not taken back first:\n%s", text(p))
+				t.Fatalf("the partition is not pinned again first:\n%s", text(p))
 			}
 			w.run(p)
 			if again := w.build(); !again.Empty() || len(again.Notes) > 0 || len(w.clusters["use1"].state.Record.Database.Released) > 0 {
-				t.Errorf("it counts as released still:\n%s", text(again))
+				t.Errorf("still counts as released:\n%s", text(again))
 			}
 		})
 	}

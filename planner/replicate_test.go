@@ -36,13 +36,13 @@ func TestMissingVotersComeFirst(t *testing.T) {
 	for _, s := range p.Steps {
 		raised = raised || s.Payload.Hook == planner.HookReplication && s.Payload.Voters == 5
 		if s.Disruptive() && !raised {
-			t.Fatalf("%s comes before the voters\n%s", s.ID, text(p))
+			t.Fatalf("%s precedes the replication factor change\n%s", s.ID, text(p))
 		}
 	}
 	assert.Equal(t, p.Promise.Replication[0].Voters, 5)
 	enough := counted(w, regions.Replication{Of: "RANGE default", Voters: 7})
 	for _, s := range enough.Steps {
-		assert.Assert(t, s.Payload.Hook != planner.HookReplication, "seven voters are changed")
+		assert.Assert(t, s.Payload.Hook != planner.HookReplication, "a replication factor of seven was changed")
 	}
 }
 
@@ -104,7 +104,7 @@ func TestUpgradeCanBeTakenBack(t *testing.T) {
 		back     string    // to the former version, one hour later
 	}{
 		"to the next release": {usual, "v25.4.1", "v26.2.0", "settings hold update finalize26.2", [2]string{"", ""}, ""},
-		"with time": {
+		"with a finalization delay": {
 			patient, "v25.4.1", "v26.2.0", "settings hold update updated", [2]string{"", "finalize26.2"}, "update finalize25.4",
 		},
 		"a patch":          {patient, "v25.4.1", "v25.4.2", "update", [2]string{"", ""}, "update"},

@@ -109,11 +109,11 @@ func TestRestartKeepsDisks(t *testing.T) {
 		p := planner.BuildRestart(withClaims(w, "use1", only(1, deleted)), planner.Restart{})
 		for _, s := range p.Steps {
 			if s.Payload.Hook == planner.HookRestarted || s.Disruptive() && s.Disrupts[0].String() == "use1/bank-1" {
-				t.Errorf("%s: it has step %s", pods, s.ID)
+				t.Errorf("%s: unexpected step %s", pods, s.ID)
 			}
 		}
 		if len(p.Refusals) > 0 || len(p.Held) == 0 {
-			t.Errorf("%s: refused with %v, held back %v", pods, p.Refusals, p.Held)
+			t.Errorf("%s: refused with %v, deferred %v", pods, p.Refusals, p.Held)
 		}
 	}
 }

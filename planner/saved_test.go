@@ -36,11 +36,11 @@ func (w *world) goOnWith(s *planner.Saved, where string) {
 		w.Fatalf("after a crash in %s the saved plan is stale: %v", where, moved)
 	}
 	if rest.Digest != s.Digest {
-		w.Fatalf("what is left has digest %s, reviewed was %s", rest.Digest, s.Digest)
+		w.Fatalf("the remaining plan has digest %s, the reviewed plan %s", rest.Digest, s.Digest)
 	}
 	w.run(rest)
 	if again, moved := planner.Continue(s, w.input()); !again.Empty() || len(moved) > 0 {
-		w.Fatalf("after a crash in %s and the rest there is more to do: %v\n%s", where, moved, text(again))
+		w.Fatalf("steps remain after a crash in %s and a resume: %v\n%s", where, moved, text(again))
 	}
 }
 
@@ -74,12 +74,12 @@ func TestSavedDone(t *testing.T) {
 	for i := range p.Steps {
 		rest, _ := planner.Continue(s, w.input())
 		if done := s.Done(rest); i == 0 && done != 0 || done > i+2 || done < i-5 {
-			t.Errorf("after %d steps %d count as true", i, done)
+			t.Errorf("after %d steps, %d count as done", i, done)
 		}
 		w.step(p, p.Steps[i])
 	}
 	if rest, _ := planner.Continue(s, w.input()); s.Done(rest) != len(p.Steps) {
-		t.Errorf("at the end %d of %d steps count as true", s.Done(rest), len(p.Steps))
+		t.Errorf("at the end, %d of %d steps count as done", s.Done(rest), len(p.Steps))
 	}
 }
 
@@ -100,7 +100,7 @@ func TestSavedOffline(t *testing.T) {
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "Service", Namespace: "bank", Name: "bank"}
 	w.clusters["use1"].objects[ref] = object("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "10.0.0.1"})
 	if _, moved := planner.Continue(s, w.input()); !isMoved(moved, "field", "use1") {
-		t.Errorf("an object of others is not named: %v", moved)
+		t.Errorf("a foreign object is not reported: %v", moved)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestSavedStale(t *testing.T) {
 		s, p := w.saved(), w.build()
 		w.runFirst(p, rapid.IntRange(0, len(p.Steps)).Draw(r, "crash"))
 		if _, moved := planner.Continue(s, w.input()); len(moved) > 0 {
-			r.Fatalf("stale though nothing moved: %v", moved)
+			r.Fatalf("stale although nothing changed: %v", moved)
 		}
 		change := foreignChanges()[rapid.IntRange(0, len(foreignChanges())-1).Draw(r, "foreign")]
 		change.make(w)
@@ -216,7 +216,7 @@ func TestSavedMends(t *testing.T) {
 	s = w.saved()
 	w.put("use1/bank", "pods=A,Z,A")
 	if _, moved := planner.Continue(s, w.input()); !isMoved(moved, "disruption", "use1") {
-		t.Errorf("a restart that nobody reviewed is not named: %v", moved)
+		t.Errorf("an unreviewed restart is not reported: %v", moved)
 	}
 }
 
@@ -229,6 +229,6 @@ func TestSavedAfterSilence(t *testing.T) {
 	s := w.saved()
 	w.clusters["use1"].unreachable = ""
 	if _, moved := planner.Continue(s, w.input()); !isMoved(moved, "cluster", "use1") {
-		t.Errorf("a cluster that nobody saw is not named: %v", moved)
+		t.Errorf("a previously unreachable cluster is not reported: %v", moved)
 	}
 }

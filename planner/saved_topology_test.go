@@ -45,7 +45,7 @@ func TestSavedTopologyKeepsSecrets(t *testing.T) {
 		w.topology.Spec.Patches[0].Target.Name = "other"
 		_, moved := planner.Continue(s, w.input())
 		if !isMoved(moved, "topology", "") {
-			t.Errorf("%s: another target of the patch is not noticed: %v", name, moved)
+			t.Errorf("%s: a changed patch target is not detected: %v", name, moved)
 		}
 		for _, m := range moved {
 			if strings.Contains(m.Message, "hunter") {

@@ -31,7 +31,7 @@ func TestPlans(t *testing.T) {
 			checkPlan(t, p)
 			w.run(p)
 			if again := w.build(); !again.Empty() {
-				t.Errorf("after the run there is more to do:\n%s", text(again))
+				t.Errorf("steps remain after the run:\n%s", text(again))
 			}
 		})
 	}
@@ -75,7 +75,7 @@ func goOn(t *testing.T, w *world, crashedIn string) {
 	checkPlan(t, rest)
 	w.run(rest)
 	if again := w.build(); !again.Empty() {
-		t.Fatalf("after a crash in %s and a second run there is more to do:\n%s", crashedIn, text(again))
+		t.Fatalf("steps remain after a crash in %s and a second run:\n%s", crashedIn, text(again))
 	}
 }
 

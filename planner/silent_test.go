@@ -40,21 +40,21 @@ func checkSilence(t *testing.T, p *planner.Plan, gone string) {
 		t.Errorf("no note names %s: %v", gone, p.Notes)
 	}
 	if !p.Promise.InForce {
-		t.Error("nothing is promised, though a cluster that nobody could ask may have data")
+		t.Error("no survival goal is in force, although an unreachable cluster may have data")
 	}
 	for _, s := range p.Steps {
 		switch {
 		case s.Cluster == gone:
-			t.Errorf("step %s is planned in the silent cluster", s.ID)
+			t.Errorf("step %s is planned in the unreachable cluster", s.ID)
 		case s.Kind == planner.KindInit:
 			t.Errorf("step %s is planned while a cluster may have a database", s.ID)
 		case s.Disruptive() && s.Exposure.Survives["region"]:
-			t.Errorf("step %s counts on the silent cluster: %s", s.ID, s.Exposure)
+			t.Errorf("step %s relies on the unreachable cluster: %s", s.ID, s.Exposure)
 		}
 	}
 	for _, o := range p.Objects {
 		if o.Cluster == gone {
-			t.Errorf("%s of the silent cluster is compared", o.Object)
+			t.Errorf("%s of the unreachable cluster is compared", o.Object)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func TestSilentUpdate(t *testing.T) {
 	w.clusters["euw1"].unreachable = "dial tcp: i/o timeout"
 	p := w.build()
 	if len(p.Refusals) > 0 || len(p.Held) != 6 || p.Summary.Disruptive > 0 {
-		t.Fatalf("%d steps are put off:\n%s", len(p.Held), text(p))
+		t.Fatalf("%d steps are deferred:\n%s", len(p.Held), text(p))
 	}
 	if p.Tries() {
 		t.Error("the run would count as a proof that the update works")
@@ -75,7 +75,7 @@ func TestSilentUpdate(t *testing.T) {
 	golden.Assert(t, text(p), "silent-update.golden")
 	w.run(p)
 	if again := w.build(); !again.Empty() || len(again.Held) != 6 {
-		t.Errorf("asked twice:\n%s", text(again))
+		t.Errorf("the second plan has steps:\n%s", text(again))
 	}
 }
 
@@ -116,7 +116,7 @@ func TestSilentMajority(t *testing.T) {
 	in := w.input()
 	in.Without = []string{"eu"}
 	if p := planner.Build(in); len(p.Refusals) > 0 || !slices.Equal(p.Without, in.Without) {
-		t.Errorf("it does not go on without eu:\n%s", text(p))
+		t.Errorf("the plan does not proceed without eu:\n%s", text(p))
 	}
 }
 

@@ -41,19 +41,19 @@ func TestWhoIsStartedTogether(t *testing.T) {
 		answer   func(regions.ReplicaID) planner.QuorumAnswer // nil: none is asked
 		together bool
 	}{
-		"every pod says that there is none": {answer: none, together: true},
-		"nobody was asked":                  {},
+		"every pod reports no quorum": {answer: none, together: true},
+		"not queried":                 {},
 		"one command was refused": {answer: func(id regions.ReplicaID) planner.QuorumAnswer {
 			if id.Ordinal == 1 {
 				return planner.QuorumAnswer{Replica: id, Problem: "forbidden"}
 			}
 			return none(id)
 		}},
-		"one pod says that there is one": {answer: func(id regions.ReplicaID) planner.QuorumAnswer {
+		"one pod reports a quorum": {answer: func(id regions.ReplicaID) planner.QuorumAnswer {
 			return planner.QuorumAnswer{Replica: id, Serves: id.Ordinal == 2}
 		}},
-		"no pod runs":                       {change: last, together: true},
-		"no pod runs where clusters answer": {change: func(w *world) { last(w); w.clusters["euw1"].unreachable = "it is gone" }},
+		"no pod runs":                           {change: last, together: true},
+		"no pod runs in the reachable clusters": {change: func(w *world) { last(w); w.clusters["euw1"].unreachable = "it is gone" }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -89,10 +89,10 @@ func TestWhoIsAskedForAQuorum(t *testing.T) {
 		world *world
 		want  int
 	}{
-		"most are lost":             {mostLost(t, "cockroachdb"), 3},
-		"most members are lost":     {mostLost(t, "etcd"), 3},
-		"nobody knows the question": {mostLost(t, "generic"), 0},
-		"nothing is wrong":          {installed(t, deployment(t, "cockroachdb", three, promised)), 0},
+		"a majority of nodes is lost":     {mostLost(t, "cockroachdb"), 3},
+		"a majority of members is lost":   {mostLost(t, "etcd"), 3},
+		"the profile has no quorum query": {mostLost(t, "generic"), 0},
+		"healthy":                         {installed(t, deployment(t, "cockroachdb", three, promised)), 0},
 		"one cluster is lost": {installed(t, deployment(t, "cockroachdb", three, promised)).change(func(w *world) {
 			delete(w.clusters["euw1"].sets, "bank")
 			w.leaveVolumes("euw1", 3)
@@ -104,7 +104,7 @@ func TestWhoIsAskedForAQuorum(t *testing.T) {
 		"nothing is installed": {newWorld(t, deployment(t, "cockroachdb", three, promised), "A"), 0},
 	} {
 		if got := planner.AsksQuorum(test.world.input()); len(got) != test.want {
-			t.Errorf("%s: %v are asked", name, got)
+			t.Errorf("%s: %v are queried", name, got)
 		}
 	}
 }

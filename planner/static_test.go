@@ -64,7 +64,7 @@ func TestStaticExposure(t *testing.T) {
 	p := w.build()
 	if p.Promise.Failure != regions.FailureRegion || p.Promise.WhileUpdating != regions.FailureNone ||
 		!p.Promise.AtRest.Survives[regions.FailureRegion] {
-		t.Errorf("the promise is %+v", p.Promise)
+		t.Errorf("the survival goal is %+v", p.Promise)
 	}
 	between, taken := 0, 0
 	for _, s := range p.Steps {
@@ -94,18 +94,18 @@ func TestChangedMembersAreRefused(t *testing.T) {
 		codes []string
 		added string
 	}{
-		"a region more": {installedOnce().change(grown(t, static+"; asia: as1*1")), []string{"members-changed"}, "as1/bank-0"},
-		"a replica more": {
+		"region added": {installedOnce().change(grown(t, static+"; asia: as1*1")), []string{"members-changed"}, "as1/bank-0"},
+		"replica added": {
 			installedOnce().change(grown(t, "us: use1*2; west: usw1*2; eu: euw1*1")),
 			[]string{"members-changed"},
 			"use1/bank-1, usw1/bank-1",
 		},
-		"and a new template": {
+		"replica added with a new template": {
 			installedOnce().change(grown(t, "us: use1*2; west: usw1*2; eu: euw1*1")).change(to("B")),
 			[]string{"members-changed"},
 			"use1/bank-1, usw1/bank-1",
 		},
-		"regions in other order": {installedOnce().change(grown(t, "eu: euw1*1; us: use1*1; west: usw1*1")), nil, ""},
+		"regions reordered": {installedOnce().change(grown(t, "eu: euw1*1; us: use1*1; west: usw1*1")), nil, ""},
 		"after the first start": {
 			crashed(t, deployment(t, "etcd", static, staticPlan), "use1/names").change(grown(t, static+"; asia: as1*1")),
 			[]string{"members-changed"},
@@ -123,12 +123,12 @@ func TestChangedMembersAreRefused(t *testing.T) {
 			}
 			for _, r := range p.Refusals {
 				if !strings.Contains(r.Message, test.added) || r.Hint == "" {
-					t.Errorf("it says %q, %q", r.Message, r.Hint)
+					t.Errorf("message %q, hint %q", r.Message, r.Hint)
 				}
 			}
 			for _, s := range p.Steps {
 				if len(test.codes) == 0 && s.Disruptive() {
-					t.Errorf("step %s restarts somebody", s.ID)
+					t.Errorf("step %s restarts a replica", s.ID)
 				}
 			}
 		})
@@ -170,7 +170,7 @@ func TestRecordWaitsForTheMending(t *testing.T) {
 		return slices.IndexFunc(p.Steps, func(s planner.Step) bool { return s.ID == id })
 	}
 	if record, mended := at("record"), at("euw1/partition/bank-0"); record < 0 || mended < 0 || record < mended {
-		t.Errorf("record is step %d, the last mending %d:\n%s", record, mended, text(p))
+		t.Errorf("the state is recorded in step %d, the last repair is step %d:\n%s", record, mended, text(p))
 	}
 }
 
@@ -180,11 +180,11 @@ func TestStaticQuorumCountsEveryMember(t *testing.T) {
 	w.put("usw1/bank", "pods=A,A~")
 	p := w.build()
 	if !p.Promise.InForce || p.Promise.Now.Slack != 0 || p.Promise.AtRest.Slack != 2 {
-		t.Errorf("three of five serve: %+v", p.Promise)
+		t.Errorf("three of five are serving: %+v", p.Promise)
 	}
 	w.put("usw1/bank", "pods=A~,A~")
 	if p := w.build(); p.Promise.InForce {
-		t.Errorf("two of five serve, which is no database: %+v", p.Promise)
+		t.Errorf("two of five are serving, so there is no quorum: %+v", p.Promise)
 	}
 }
 

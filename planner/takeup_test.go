@@ -48,10 +48,11 @@ func TestTemplateAroundPods(t *testing.T) {
 		want      string
 	}{
 		{"no pods", nil, revisions, former, "new"},
-		{"an update was under way", []regions.PodState{orphan(0, "db-a", nil), orphan(1, "db-b", nil)}, revisions, former, "a"},
-		{"the revision of the lowest is gone", []regions.PodState{orphan(0, "db-x", nil), orphan(1, "db-b", nil)}, revisions, former, "b"},
+		{"update in progress", []regions.PodState{orphan(0, "db-a", nil), orphan(1, "db-b", nil)}, revisions, former, "a"},
+		{"the revision of the lowest ordinal is gone", []regions.PodState{orphan(0, "db-x", nil), orphan(1, "db-b", nil)}, revisions,
+			former, "b"},
 		{"all revisions are gone", []regions.PodState{orphan(0, "db-a", nil)}, nil, former, "recorded"},
-		{"nobody knows", []regions.PodState{orphan(0, "db-a", nil)}, nil, nil, "new"},
+		{"no revision or recorded template", []regions.PodState{orphan(0, "db-a", nil)}, nil, nil, "new"},
 	}
 	for _, tc := range cases {
 		state := regions.ClusterState{Cluster: "use1", Pods: tc.pods, LooseRevisions: tc.revisions}
@@ -73,7 +74,7 @@ func TestUnfitPods(t *testing.T) {
 	for name, change := range changes {
 		state := regions.ClusterState{Cluster: "use1", Pods: []regions.PodState{orphan(0, "db-a", change)}}
 		if _, err := planner.TakeUp(state, setOf(templateWith("new")), nil); err == nil {
-			t.Errorf("%s: it was taken up", name)
+			t.Errorf("%s: the pod was adopted", name)
 		}
 	}
 }

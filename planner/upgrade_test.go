@@ -20,12 +20,12 @@ func TestSkippedVersions(t *testing.T) {
 		pods               [3]string // what each member runs
 		refused            bool
 	}{
-		{"to the next", "v3.6.16", "v3.7.3", [3]string{"v3.6.16", "v3.6.16", "v3.6.16"}, false},
+		{"to the next minor version", "v3.6.16", "v3.7.3", [3]string{"v3.6.16", "v3.6.16", "v3.6.16"}, false},
 		{"too early a patch", "v3.6.5", "v3.7.3", [3]string{"v3.6.5", "v3.6.5", "v3.6.5"}, true},
 		{"over a minor version", "v3.6.16", "v3.8.0", [3]string{"v3.6.16", "v3.6.16", "v3.6.16"}, true},
 		{"halfway", "v3.7.3", "v3.8.0", [3]string{"v3.7.3", "v3.7.3", "v3.6.16"}, true},
-		{"halfway and back", "v3.7.3", "v3.6.16", [3]string{"v3.7.3", "v3.7.3", "v3.6.16"}, false},
-		{"a tag of one's own", "stable", "v3.8.0", [3]string{"stable", "stable", "stable"}, false},
+		{"rollback halfway", "v3.7.3", "v3.6.16", [3]string{"v3.7.3", "v3.7.3", "v3.6.16"}, false},
+		{"custom tag", "stable", "v3.8.0", [3]string{"stable", "stable", "stable"}, false},
 	} {
 		w := installed(t, deployment(t, "etcd", static, staticPlan))
 		for i, c := range w.topology.OrderedClusters() {
@@ -58,11 +58,11 @@ func TestEtcdGoesBackWithItsData(t *testing.T) {
 		in := w.input()
 		ask := planner.DowngradeAsks(in)
 		if ask == nil {
-			t.Fatal("nobody asks for the version of the data")
+			t.Fatal("the data version is not queried")
 		}
 		in.DataVersion, _ = ask.Extract(printed)
 		if got := refused(planner.Build(in)); !slices.Equal(got, want) {
-			t.Errorf("with %s it is refused with %v, want %v", printed, got, want)
+			t.Errorf("with %s: refused with %v, want %v", printed, got, want)
 		}
 	}
 }

@@ -72,6 +72,6 @@ func TestDatabaseImage(t *testing.T) {
 		}
 	}
 	if got := DatabaseImage(nil, &regions.Topology{}, profile); got != "" {
-		t.Errorf("without a template it is %s", got)
+		t.Errorf("without a template, the image is %s", got)
 	}
 }

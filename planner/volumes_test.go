@@ -146,32 +146,32 @@ func TestCourseOfGrowth(t *testing.T) {
 	}{
 		"the same size in other units": {func(s *store) { s.want.Size = "10240Mi" }, ""},
 		"larger":                       {func(s *store) { s.want.Size = "20Gi" }, grown + " " + anew},
-		"one has grown": {
+		"one is already expanded": {
 			func(s *store) { s.want.Size, s.claims["use1"] = "20Gi", has("20Gi", "ssd") },
 			"usw1/grow/data-bank-0 euw1/grow/data-bank-0 " + anew,
 		},
-		"all were enlarged by hand":    {func(s *store) { s.want.Size = "20Gi"; s.everywhere(has("20Gi", "ssd")) }, anew},
-		"by hand, and not in the file": {func(s *store) { s.everywhere(has("20Gi", "ssd")) }, ""},
+		"all expanded manually":                 {func(s *store) { s.want.Size = "20Gi"; s.everywhere(has("20Gi", "ssd")) }, anew},
+		"expanded manually, topology unchanged": {func(s *store) { s.everywhere(has("20Gi", "ssd")) }, ""},
 		"the drivers rounded up": {
 			func(s *store) { s.want.Size = "12Gi"; s.everywhere(regions.ClaimState{Size: "10Gi", Capacity: "16Gi"}) }, anew,
 		},
-		"less than could not be had": {
+		"smaller request after a failed expansion": {
 			func(s *store) {
 				s.want.Size, s.claims["use1"] = "20Gi", asks("1Pi", regions.ResizeInfeasible, time.Hour)
 			}, grown + " " + anew,
 		},
-		"a kubelet that has had no time": {
+		"kubelet resize still pending": {
 			func(s *store) {
 				s.want.Size, s.claims["use1"] = "20Gi", asks("20Gi", regions.ResizeOnNode, time.Second)
 			}, grown + " " + anew,
 		},
-		"only a claim is left": {func(s *store) { s.claims["usw1"] = has("5Gi", "ssd") }, "usw1/grow/data-bank-0"},
-		"which may not grow": {
+		"only a PVC needs expansion": {func(s *store) { s.claims["usw1"] = has("5Gi", "ssd") }, "usw1/grow/data-bank-0"},
+		"PVC expansion is rejected": {
 			func(s *store) {
 				s.claims["use1"], s.offer.Refused = has("5Gi", "ssd"), map[string]string{"data-bank-0": "no"}
 			}, "",
 		},
-		"nor be asked": {func(s *store) { s.claims["use1"], s.offer.Denied = has("5Gi", "ssd"), true }, ""},
+		"PVC expansion check is forbidden": {func(s *store) { s.claims["use1"], s.offer.Denied = has("5Gi", "ssd"), true }, ""},
 		"with restarts": {
 			func(s *store) { s.want.Size, s.wish = "20Gi", restartToGrow }, grown + " " + inEach("remount/bank-0") + " " + anew,
 		},
@@ -184,8 +184,8 @@ func TestCourseOfGrowth(t *testing.T) {
 			func(s *store) { s.want.Size = "20Gi"; s.wants("us: use1*2; west: usw1*1; eu: euw1*1") },
 			grown + " " + anew + " use1/scale/bank-1",
 		},
-		"new disks":  {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.NewDisks = true } }, anew},
-		"a rollback": {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.GoesBack = true } }, ""},
+		"new volumes only": {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.NewDisks = true } }, anew},
+		"a rollback":       {func(s *store) { s.want.Size, s.wish = "5Gi", func(in *planner.Input) { in.GoesBack = true } }, ""},
 		"replace --all": {
 			func(s *store) { s.moving(); s.claims["usw1"] = has("10Gi", "nvme") },
 			"use1/give-up/bank-0 use1/disk/bank-0 use1/remove/bank-0 euw1/give-up/bank-0 euw1/disk/bank-0 euw1/remove/bank-0",
@@ -212,19 +212,28 @@ func TestRefusedVolumes(t *testing.T) {
 		change func(*store)
 		code   string
 	}{
-		"smaller":               {func(s *store) { s.want.Size = "5Gi" }, "other-disks"},
-		"smaller than by hand":  {func(s *store) { s.claims["euw1"] = has("30Gi", "ssd") }, "other-disks"},
-		"another class":         {func(s *store) { s.want.Class = "nvme" }, "other-disks"},
-		"the class forbids it":  {func(s *store) { s.offer.Refused = map[string]string{"data-bank-0": "no"} }, "cannot-grow"},
-		"no answer":             {func(s *store) { s.offer.Problem = "timeout" }, "cannot-grow"},
-		"a quota":               {func(s *store) { s.offer = quota("requests.storage") }, "cannot-grow"},
-		"a quota of the class":  {func(s *store) { s.offer = quota("ssd.storageclass.storage.k8s.io/requests.storage") }, "cannot-grow"},
-		"one of another class":  {func(s *store) { s.offer = quota("hdd.storageclass.storage.k8s.io/requests.storage") }, ""},
-		"infeasible":            {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeInfeasible, 0) }, "cannot-grow"},
-		"in use":                {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeInUse, 0) }, "volume-in-use"},
-		"not while mounted":     {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeOnNode, time.Hour) }, "volume-in-use"},
-		"unless it may restart": {func(s *store) { s.claims["use1"], s.wish = asks("20Gi", regions.ResizeInUse, 0), restartToGrow }, ""},
-		"no such class": {func(s *store) {
+		"smaller":                              {func(s *store) { s.want.Size = "5Gi" }, "other-disks"},
+		"smaller than a manually expanded PVC": {func(s *store) { s.claims["euw1"] = has("30Gi", "ssd") }, "other-disks"},
+		"another class":                        {func(s *store) { s.want.Class = "nvme" }, "other-disks"},
+		"the StorageClass forbids expansion": {func(s *store) { s.offer.Refused = map[string]string{"data-bank-0": "no"} },
+			"cannot-grow"},
+		"check timed out": {func(s *store) { s.offer.Problem = "timeout" }, "cannot-grow"},
+		"storage quota":   {func(s *store) { s.offer = quota("requests.storage") }, "cannot-grow"},
+		"quota of the StorageClass": {func(s *store) { s.offer = quota("ssd.storageclass.storage.k8s.io/requests.storage") },
+			"cannot-grow"},
+		"quota of another StorageClass": {func(s *store) { s.offer = quota("hdd.storageclass.storage.k8s.io/requests.storage") },
+			""},
+		"infeasible": {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeInfeasible, 0) },
+			"cannot-grow"},
+		"in use": {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeInUse, 0) },
+			"volume-in-use"},
+		"no online expansion": {func(s *store) { s.claims["use1"] = asks("20Gi", regions.ResizeOnNode, time.Hour) },
+			"volume-in-use"},
+		"in use, restart allowed": {func(s *store) {
+			s.claims["use1"], s.wish = asks("20Gi", regions.ResizeInUse, 0),
+				restartToGrow
+		}, ""},
+		"no such StorageClass": {func(s *store) {
 			s.want.Class, s.offer.Classes, s.wish = "nvme", []string{"ssd"}, func(in *planner.Input) { in.NewDisks = true }
 		}, "no-such-class"},
 		"replace before the StatefulSets": {func(s *store) { s.all = true }, "former-volumes"},

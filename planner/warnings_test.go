@@ -20,9 +20,9 @@ func TestWarnings(t *testing.T) {
 	}{
 		{"the namespace forbids it", violates, "restricted", "B", true, false},
 		{"only a warning", violates, "baseline", "B", false, true},
-		{"half a byte", fractional, "", "B", true, false},
-		{"nothing starts", fractional, "", "A", false, false},
-		{"an old API", "policy/v1beta1 PodDisruptionBudget is deprecated", "", "B", false, true},
+		{"fractional byte value", fractional, "", "B", true, false},
+		{"no pod is started", fractional, "", "A", false, false},
+		{"deprecated API", "policy/v1beta1 PodDisruptionBudget is deprecated", "", "B", false, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to(test.image))

@@ -29,10 +29,10 @@ func TestWhatChanges(t *testing.T) {
 			usual(func(w *world) { w.image = "B"; w.put("euw1/bank", "template=B partition=1 pods=A,B,B") }), planner.Build,
 			"A → B",
 		},
-		"back before anything restarted": {
+		"rollback before any restart": {
 			usual(func(w *world) { w.put("use1/bank", "template=B"); w.put("use1/bank", "current=A") }), planner.Build, "B → A",
 		},
-		"replicas that were there": {
+		"missing replicas": {
 			usual(func(w *world) { w.put("use1/bank", "replicas=2 claims=3 pods=A,A") }), planner.Build,
 			"use1 repaired",
 		},
@@ -41,13 +41,13 @@ func TestWhatChanges(t *testing.T) {
 			usual(func(w *world) { w.put("use1/bank", "replicas=5 partition=5 claims=5 pods=A,A,A,A,A") }), planner.Build,
 			"use1 5 → 3 replicas",
 		},
-		"the rest of one": {
+		"unfinished scale-down": {
 			usual(func(w *world) { w.put("use1/bank", "claims=4") }), planner.Build, "use1 4 → 3 replicas",
 		},
 		"replacement": {usual(same), func(in planner.Input) *planner.Plan {
 			return planner.BuildReplace(in, regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2})
 		}, "use1/bank-2 replaced"},
-		"restart of one": {usual(same), func(in planner.Input) *planner.Plan {
+		"restart of one replica": {usual(same), func(in planner.Input) *planner.Plan {
 			return planner.BuildRestart(in, planner.Restart{Cluster: "use1", Replica: regions.ReplicaID{Cluster: "use1", Pool: "bank"}})
 		}, "restart of use1/bank-0"},
 		"restart": {usual(same), func(in planner.Input) *planner.Plan {

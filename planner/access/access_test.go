@@ -79,11 +79,11 @@ func TestNeeds(t *testing.T) {
 			"delete namespaces bank in namespace bank", "list storageclasses.storage.k8s.io cluster-wide",
 			"get pods/portforward in namespace bank",
 		}},
-		"a namespace to be made": {Apply, created, []string{"create namespaces bank in namespace bank"}, nil},
+		"namespace to create": {Apply, created, []string{"create namespaces bank in namespace bank"}, nil},
 		"objects to be removed": {
 			Apply, owned, []string{"delete services old in namespace bank"}, []string{"delete statefulsets.apps old in namespace bank"},
 		},
-		"a name server inside": {Apply, inside, []string{
+		"in-cluster DNS server": {Apply, inside, []string{
 			"create serviceaccounts/token quorate-dns-bank in namespace bank",
 			"patch secrets quorate-dns-bank-credentials in namespace bank", "get pods/portforward in namespace bank",
 		}, []string{"create pods/exec in namespace bank", "watch endpointslices.discovery.k8s.io in namespace bank"}},
@@ -98,13 +98,14 @@ func TestNeeds(t *testing.T) {
 				"list storageclasses.storage.k8s.io cluster-wide", "list resourcequotas in namespace bank",
 			}, []string{"get statefulsets.apps bank in namespace bank"},
 		},
-		"a plan of a name server inside": {
+		"plan with an in-cluster DNS server": {
 			Plan, keeping, []string{"patch roles.rbac.authorization.k8s.io keeper in namespace bank"}, []string{
 				"create serviceaccounts/token quorate-dns-bank in namespace bank",
 				"patch secrets quorate-dns-bank-credentials in namespace bank",
 			},
 		},
-		"its apply": {Apply, keeping, []string{"patch secrets quorate-dns-bank-credentials in namespace bank"}, nil},
+		"apply with an in-cluster DNS server": {Apply, keeping, []string{"patch secrets quorate-dns-bank-credentials in namespace " +
+			"bank"}, nil},
 		"dns stub": {DNSStub, site(), []string{
 			"update configmaps coredns in namespace kube-system", "update configmaps coredns-custom in namespace kube-system",
 			"update configmaps kube-dns in namespace kube-system", "get services kube-dns in namespace kube-system",
@@ -120,12 +121,12 @@ func TestNeeds(t *testing.T) {
 			got := phrases(Needs(test.mode, test.site))
 			for _, want := range test.with {
 				if !slices.Contains(got, want) {
-					t.Errorf("%q is not needed; needed: %q", want, got)
+					t.Errorf("%q is missing from the required permissions: %q", want, got)
 				}
 			}
 			for _, never := range test.less {
 				if slices.Contains(got, never) {
-					t.Errorf("%q is needed, and should not be", never)
+					t.Errorf("%q should not be required", never)
 				}
 			}
 		})
@@ -145,7 +146,7 @@ func TestReadOnlyOnlyReads(t *testing.T) {
 	for _, mode := range Modes() {
 		needs := phrases(Needs(mode, site()))
 		if len(slices.Compact(slices.Clone(needs))) != len(needs) {
-			t.Errorf("%s: a need is there twice: %q", mode, needs)
+			t.Errorf("%s: duplicate permission: %q", mode, needs)
 		}
 	}
 }
@@ -204,7 +205,7 @@ func TestMissingLeavesOptionalOut(t *testing.T) {
 	}
 	for _, n := range missing {
 		if n.Resource == "nodes" || n.Resource == "persistentvolumes" || n.Resource == "poddisruptionbudgets/status" || n.Optional {
-			t.Errorf("%s can be done without", n)
+			t.Errorf("%s is optional", n)
 		}
 	}
 }

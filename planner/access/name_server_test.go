@@ -30,7 +30,7 @@ func TestRightsOfANameServerInside(t *testing.T) {
 		"delete serviceaccounts quorate-dns-bank.use1 in namespace bank",
 	} {
 		if !slices.Contains(got, want) {
-			t.Errorf("%q is not needed; needed: %q", want, got)
+			t.Errorf("%q is missing from the required permissions: %q", want, got)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func everyClock(t *testing.T, test func(t *testing.T, c *Clock)) {
 		c := NewVirtual(start)
 		c.Run(func() { test(t, c) })
 		if left := len(c.virtual.waits); left > 0 {
-			t.Errorf("%d goroutines are left", left)
+			t.Errorf("%d goroutines leaked", left)
 		}
 	})
 }
@@ -34,7 +34,7 @@ func TestWaitEndsWithWhateverIsFirst(t *testing.T) {
 		signal := make(chan struct{})
 		began := c.Now()
 		if !c.Wait(ctx, signal, time.Minute) || c.Since(began) != time.Minute {
-			t.Errorf("it waited %s for a minute", c.Since(began))
+			t.Errorf("waited %s, want one minute", c.Since(began))
 		}
 		c.After(time.Second, func() { close(signal) })
 		if !c.Wait(ctx, signal, time.Hour) || c.Since(began) != 61*time.Second {
@@ -65,7 +65,7 @@ func TestDeadlines(t *testing.T) {
 		ended, end := c.WithTimeout(t.Context(), time.Minute)
 		end()
 		if !errors.Is(ended.Err(), context.Canceled) {
-			t.Errorf("a context that was cancelled says %v", ended.Err())
+			t.Errorf("a cancelled context returned %v", ended.Err())
 		}
 	})
 }
@@ -82,7 +82,7 @@ func TestGroupsGiveTheFirstError(t *testing.T) {
 			t.Errorf("%v after %s", err, c.Since(began))
 		}
 		if err := c.Group().Wait(); err != nil {
-			t.Errorf("an empty group says %v", err)
+			t.Errorf("an empty group returned %v", err)
 		}
 	})
 }
@@ -134,7 +134,7 @@ func TestVirtualOrderIsFixed(t *testing.T) {
 	first := order()
 	for range 20 {
 		if again := order(); again != first {
-			t.Fatalf("one order is %s, another %s", first, again)
+			t.Fatalf("order differs between runs: %s and %s", first, again)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func TestVirtualOrderIsFixed(t *testing.T) {
 func TestVirtualTimeThatStandsStillIsNoHang(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("waiting for what nothing brings went on")
+			t.Error("a deadlocked wait returned")
 		}
 	}()
 	c := NewVirtual(start)

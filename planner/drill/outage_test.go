@@ -83,7 +83,7 @@ func TestOutagesContainTheTruth(t *testing.T) {
 		outages := Outages(samples)
 		assert.Equal(t, Blind(samples, p.Interval), time.Duration(0), about)
 		if len(outages) == 0 {
-			assert.Assert(t, s.to.Sub(s.from) <= Unseen(samples), "%s: it was not seen, and none of more than %s should be", about,
+			assert.Assert(t, s.to.Sub(s.from) <= Unseen(samples), "%s: outage missed, but any longer than %s should be detected", about,
 				Unseen(samples))
 			continue
 		}
@@ -91,7 +91,7 @@ func TestOutagesContainTheTruth(t *testing.T) {
 		assert.Equal(t, len(outages), 1, about)
 		contains(t, outages[0], s, about)
 	}
-	assert.Assert(t, seen > 700, "only %d outages were seen", seen)
+	assert.Assert(t, seen > 700, "only %d outages were detected", seen)
 }
 
 func contains(t *testing.T, o Outage, s service, about string) {

@@ -74,13 +74,13 @@ func TestGap(t *testing.T) {
 		want     time.Duration
 		failed   bool
 	}{
-		"nobody was asked":           {nil, 0, false},
-		"one was never answered":     {[]Account{{Unseen: time.Second}, {}}, 0, false},
-		"no outage":                  {[]Account{{Unseen: time.Second}, {Unseen: 2 * time.Second}}, 2 * time.Second, false},
-		"an outage":                  {[]Account{{Unseen: time.Second, Outages: []Outage{out(61, 66)}}}, 5 * time.Second, true},
-		"one as the region returned": {[]Account{{Unseen: time.Second, Outages: []Outage{out(121, 130)}}}, 9 * time.Second, true},
-		"one before the loss":        {[]Account{{Unseen: time.Second, Outages: []Outage{out(10, 30)}}}, time.Second, false},
-		"until the end":              {[]Account{{Unseen: time.Second, Outages: []Outage{open}}}, 0, true},
+		"no probes":                 {nil, 0, false},
+		"one probe never succeeded": {[]Account{{Unseen: time.Second}, {}}, 0, false},
+		"no outage":                 {[]Account{{Unseen: time.Second}, {Unseen: 2 * time.Second}}, 2 * time.Second, false},
+		"an outage":                 {[]Account{{Unseen: time.Second, Outages: []Outage{out(61, 66)}}}, 5 * time.Second, true},
+		"outage during recovery":    {[]Account{{Unseen: time.Second, Outages: []Outage{out(121, 130)}}}, 9 * time.Second, true},
+		"outage before the failure": {[]Account{{Unseen: time.Second, Outages: []Outage{out(10, 30)}}}, time.Second, false},
+		"outage until the end":      {[]Account{{Unseen: time.Second, Outages: []Outage{open}}}, 0, true},
 	} {
 		got, failed := Gap(test.accounts, times)
 		assert.Assert(t, got == test.want && failed == test.failed, "%s: %s, %v", name, got, failed)

@@ -53,7 +53,7 @@ func resizes(name string, grows growth, from, to wanted, restarts int) kind {
 	}, end: func(f *fleet) {
 		f.fitted(to)
 		if took := f.tookDown(); len(took) != restarts && (grows != whileDetached || len(took) != restarts+1) {
-			f.t.Errorf("taken down: %v, and not %d replicas\n%s", took, restarts, f.tail())
+			f.t.Errorf("taken down: %v, want %d replicas\n%s", took, restarts, f.tail())
 		}
 	}}
 }
@@ -79,7 +79,7 @@ func diskKinds() []kind {
 		f.settled(templates.wanted)
 		f.undisturbed()
 		if remade := f.remade(); len(remade) != 3 {
-			f.t.Errorf("made anew: %v", remade)
+			f.t.Errorf("recreated: %v", remade)
 		}
 	}
 	out := []kind{

@@ -206,7 +206,7 @@ func (f *fleet) rotates(w wanted, id string, rotation planner.Rotation) *command
 func (f *fleet) rotated(w wanted) {
 	f.t.Helper()
 	if plan := planner.Build(f.rotation(w, "later", "")); !plan.Empty() {
-		f.t.Errorf("there is more to do: %+v\n%s", plan.Steps, f.tail())
+		f.t.Errorf("steps remain: %+v\n%s", plan.Steps, f.tail())
 	}
 	f.trusted("the last one")
 	f.recordsTrust()
@@ -217,7 +217,7 @@ func (f *fleet) destroyed(w wanted, data bool) {
 	f.t.Helper()
 	pods, claims, records, objects := f.left()
 	if kept := map[bool]int{false: 5}[data]; pods+len(objects) > 0 || claims != kept || data && records > 0 {
-		f.t.Errorf("%d pods, %d claims, %d records and %v are left", pods, claims, records, objects)
+		f.t.Errorf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
 	}
 	if !data {
 		f.mustApply(w, "back")
@@ -262,6 +262,6 @@ func (f *fleet) lookedAt(w wanted) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now := "the database is well with " + f.seen.serving(f.Fleet); f.seen.anew(f.Fleet) && f.seen.lasted[now] == 0 {
-		f.t.Errorf("nobody saw that %s\n%s", now, f.tail())
+		f.t.Errorf("never verified that %s\n%s", now, f.tail())
 	}
 }

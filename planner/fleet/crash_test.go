@@ -118,7 +118,7 @@ func TestCrashAtEveryWrite(t *testing.T) {
 	},
 		func(f *fleet, k kind) {
 			if err := k.begins(f, "again").execute(); err != nil {
-				f.t.Fatalf("after a crash it ends with %v\n%s", account(err), f.tail())
+				f.t.Fatalf("after a crash, the run ended with %v\n%s", account(err), f.tail())
 			}
 		})
 }
@@ -191,7 +191,7 @@ func (c *crash) run(t *testing.T, seed uint64, f func(string, int) fault) (reach
 		err := killed.execute()
 		if reached = killed.dead; !reached {
 			if err != nil {
-				t.Errorf("without a crash it ends with %v", account(err))
+				t.Errorf("without a crash, the run ended with %v", account(err))
 			}
 			if c.usual == nil {
 				c.usual = seen.lasted
@@ -201,7 +201,8 @@ func (c *crash) run(t *testing.T, seed uint64, f func(string, int) fault) (reach
 		world.diedHere = seed%3 != 0
 		c.goOn(world, c.kind)
 		if unseen := seen.unseen(c.usual); len(unseen) > 0 {
-			t.Errorf("killed after %d writes, nobody saw that %s\n%s", killed.writes, strings.Join(unseen, ";\n  or that "), world.tail())
+			t.Errorf("killed after %d writes, never verified that %s\n%s", killed.writes, strings.Join(unseen, ";\n"+
+				"  or that "), world.tail())
 		}
 		world.do(func() { world.seen = nil; world.owesNothing() })
 		if c.after != nil {
@@ -221,7 +222,7 @@ func (f *fleet) owesNothing() {
 	}
 	for _, name := range f.names() {
 		if c := f.clusters[name]; !c.silent && len(c.pods) > 0 && c.record.Database.Unverified+c.record.Trust.Unproven != "" {
-			f.t.Errorf("%s has on record that nobody has looked at its replicas since run %s%s\n%s", name, c.record.Database.Unverified,
+			f.t.Errorf("%s still records its replicas as unverified since run %s%s\n%s", name, c.record.Database.Unverified,
 				c.record.Trust.Unproven, f.tail())
 		}
 	}

@@ -85,7 +85,7 @@ func TestFailuresEndWithoutQuorate(t *testing.T) {
 		f.passes(t, time.Minute)
 		assert.Assert(t, !f.allUpSince.IsZero(), "quorate died after %s", moment)
 	}
-	assert.Assert(t, struck > runs/4, "only %d failures were left to the clusters", struck)
+	assert.Assert(t, struck > runs/4, "only %d failures were left for the clusters to revert", struck)
 }
 
 // If something else goes down during a drill, what the drill broke is mended at once.
@@ -102,7 +102,7 @@ func TestDrillEndsWhenOthersFall(t *testing.T) {
 	err := r.execute(t.Context(), in, plan)
 	assert.Assert(t, err != nil && strings.Contains(err.Error(), "west/bank-1"), "%v", err)
 	assert.Equal(t, len(f.brokenIn()), 0)
-	assert.Assert(t, f.Now().Sub(began) < 5*time.Minute, "it took %s", f.Now().Sub(began))
+	assert.Assert(t, f.Now().Sub(began) < 5*time.Minute, "the drill took %s", f.Now().Sub(began))
 }
 
 // A failure that could not be renewed ends before its time. That must not be measured as a recovery.

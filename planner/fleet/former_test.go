@@ -34,13 +34,13 @@ func TestRehearsalOfARegionThatIsAdded(t *testing.T) {
 	again := model()
 	former, installed := fleet.Former(saved, wanted)
 	if !installed {
-		t.Fatal("the saved plan is taken for a first installation")
+		t.Fatal("the saved plan is treated as a first installation")
 	}
 	rehearse(t, again, former, "what the saved plan found")
 	if err := again.Run(context.Background(), again.Observe(wanted), saved.Plan, "saved", func(rollout.Event) {}); err != nil {
 		t.Fatal(err)
 	}
 	if broken := again.Broken(); len(broken) > 0 {
-		t.Errorf("the saved plan broke rules: %q", broken)
+		t.Errorf("the saved plan violated invariants: %q", broken)
 	}
 }

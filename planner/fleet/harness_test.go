@@ -109,7 +109,7 @@ func (f *fleet) former(in planner.Input) (known planner.Templates, untried bool)
 	}
 	topology, problems := regions.Parse([]byte(way.Text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
-		f.t.Fatalf("the topology on record is not valid: %v", errs)
+		f.t.Fatalf("the recorded topology is invalid: %v", errs)
 	}
 	return planner.TemplatesOf(desired(topology, f.opts)), !way.To.Worked()
 }
@@ -198,8 +198,8 @@ func simulate(t *testing.T, opts options, scenario func(*fleet)) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if len(f.violations) > 0 {
-			t.Errorf("%d invariants were broken, first: %s\n%s", len(f.violations),
-				strings.Join(f.violations[:min(3, len(f.violations))], "\n  "), f.tail())
+			t.Errorf("%d invariants were violated, first: %s\n%s", len(f.violations), strings.Join(f.violations[:min(3,
+				len(f.violations))], "\n  "), f.tail())
 		}
 	})
 }
@@ -222,8 +222,7 @@ func (f *fleet) settled(w wanted) {
 	f.t.Helper()
 	time.Sleep(5 * time.Second) // virtual: what lags has arrived
 	if plan := f.prepare(w, "again").plan; !plan.Empty() {
-		f.t.Errorf("the plan after it is not empty: %d steps, first %v, refusals %v\n%s", len(plan.Steps), plan.Steps, plan.Refusals,
-			f.tail())
+		f.t.Errorf("the next plan is not empty: %d steps, first %v, refusals %v\n%s", len(plan.Steps), plan.Steps, plan.Refusals, f.tail())
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -239,7 +238,7 @@ func (f *fleet) settled(w wanted) {
 		database := c.record.Database
 		if database.ClusterID != f.database.id || database.Installed == "" || len(database.Slots) != 5 ||
 			len(c.record.Clusters) != len(topology.OrderedClusters()) {
-			f.t.Errorf("%s: record is %+v", name, c.record)
+			f.t.Errorf("%s: recorded state is %+v", name, c.record)
 		}
 		if c.lease.holder != "" && !f.faulty {
 			f.t.Errorf("%s: the Lease still belongs to %s", name, c.lease.holder)
@@ -253,10 +252,10 @@ func (f *fleet) settled(w wanted) {
 // settled checks one set of a fleet that is settled.
 func (s *set) settled(t testing.TB, w wanted, pool regions.PoolSize) {
 	if s == nil {
-		panic("set " + pool.Name + " was not made")
+		panic("StatefulSet " + pool.Name + " was not created")
 	}
 	if s.spec.replicas != pool.Replicas || s.spec.partition < s.spec.replicas || s.current != s.update {
-		t.Errorf("%s: set is %+v", s.cluster.name, s.state())
+		t.Errorf("%s: StatefulSet is %+v", s.cluster.name, s.state())
 		return
 	}
 	for i := range s.spec.replicas {

@@ -37,7 +37,7 @@ func TestLossWhileSpreading(t *testing.T) {
 			trial := Trial{Loss: certain(LossNamed(in.Topology, c.lost)), Step: c.step, Away: 10 * time.Minute}
 			outcome, err := f.Lose(t.Context(), in, planner.Build(in), trial, func(rollout.Event) {})
 			if err != nil || outcome.Stuck != "" || outcome.Outage > 0 != c.outage || len(f.Broken()) > 0 {
-				t.Errorf("it ends as %+v with %v, and breaks %q", outcome, err, f.Broken())
+				t.Errorf("outcome %+v, error %v, violations %q", outcome, err, f.Broken())
 			}
 		})
 	}

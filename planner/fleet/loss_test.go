@@ -33,7 +33,7 @@ func TestLossNamed(t *testing.T) {
 	}
 	topology.Spec.Regions[0].Clusters[0].Zones = []string{"r-east"}
 	if l, err := LossNamed(topology, "r-east"); err == nil {
-		t.Errorf("a name of two things is %s", l)
+		t.Errorf("an ambiguous name resolved to %s", l)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestLoseARegionDuringARestart(t *testing.T) {
 	t.Parallel()
 	o := lost(t, wantEtcd(etcdOne), wantEtcd(etcdTwo), disrupts("west"), "r-east")
 	if o.Outage <= 0 || o.Outage > assumed.Restart || o.Runs == 0 || o.Stuck != "" || o.Whole < 10*time.Minute {
-		t.Errorf("it ended as %+v", o)
+		t.Errorf("unexpected outcome %+v", o)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestLoseARegionForAMinute(t *testing.T) {
 		}
 		if o := lostFor(t, time.Minute, wantEtcd(etcdOne), wantEtcd(etcdTwo), disrupts(cluster), away); o.Outage <= 0 || o.Runs != 0 ||
 			o.Stuck != "" {
-			t.Errorf("without %s, while %s restarts, it ended as %+v", away, cluster, o)
+			t.Errorf("losing %s while %s restarts: unexpected outcome %+v", away, cluster, o)
 		}
 	}
 }
@@ -130,7 +130,7 @@ func TestLoseTheRunner(t *testing.T) {
 	t.Parallel()
 	o := lost(t, want(imageOne), want(imageTwo), disrupts("east"), "quorate")
 	if o.Outage != 0 || o.Runs != 1 || o.Stuck != "" {
-		t.Errorf("it ended as %+v", o)
+		t.Errorf("unexpected outcome %+v", o)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestLoseARegionAtRest(t *testing.T) {
 	o := lost(t, wantEtcd(etcdOne), wantEtcd(etcdOne), func(planner.Step) bool { return true }, "r-east")
 	if o.Step != "" || o.Exposure == nil || o.Exposure.Slack != 0 || o.Outage != 0 || o.Runs != 0 || o.Whole < 10*time.Minute ||
 		o.Whole > 11*time.Minute {
-		t.Errorf("it ended as %+v", o)
+		t.Errorf("unexpected outcome %+v", o)
 	}
 }
 
@@ -167,10 +167,10 @@ func TestLossesEndAsThePlanSays(t *testing.T) {
 					t.Parallel()
 					o := lost(t, w[0], w[1], func(other planner.Step) bool { return other.ID == s.ID }, loss.String())
 					if o.Stuck != "" {
-						t.Errorf("it never ends: %s", o.Stuck)
+						t.Errorf("the run is stuck: %s", o.Stuck)
 					}
 					if s.Exposure != nil && s.Exposure.Survives[domains[loss.Part]] && o.Outage > 0 {
-						t.Errorf("it was to survive (%s), and had no quorum for %s", s.Exposure, o.Outage)
+						t.Errorf("expected to keep quorum (%s), but lost it for %s", s.Exposure, o.Outage)
 					}
 				})
 			}

@@ -103,7 +103,7 @@ func isLearner(e *entry) bool { return e.learner }
 func (f *fleet) isRefused(c *command, code string) {
 	f.t.Helper()
 	if !refused(c.plan, code) {
-		f.t.Errorf("%s is refused with %v, not %s", c.id, c.plan.Refusals, code)
+		f.t.Errorf("%s is refused with %v, want %s", c.id, c.plan.Refusals, code)
 	}
 }
 
@@ -118,7 +118,7 @@ func (f *fleet) regrouped(w wanted, kept int) {
 	for _, e := range f.database.roll.present() {
 		members = append(members, e.replica)
 		if e.learner || e.leaving || !f.database.lives(e) {
-			f.t.Errorf("a member is %+v", e)
+			f.t.Errorf("unexpected member %+v", e)
 		}
 	}
 	var replicas []regions.ReplicaID
@@ -128,14 +128,14 @@ func (f *fleet) regrouped(w wanted, kept int) {
 	slices.SortFunc(members, regions.ReplicaID.Compare)
 	slices.SortFunc(replicas, regions.ReplicaID.Compare)
 	if !slices.Equal(members, replicas) {
-		f.t.Errorf("the members are %v, and the replicas %v\n%s", members, replicas, f.tail())
+		f.t.Errorf("members %v do not match replicas %v\n%s", members, replicas, f.tail())
 	}
 	found := 0
 	for _, name := range f.names() {
 		found += f.clusters[name].atRest(f)
 	}
 	if kept >= 0 && found != kept {
-		f.t.Errorf("%d disks are kept, not %d\n%s", found, kept, f.tail())
+		f.t.Errorf("%d volumes are retained, want %d\n%s", found, kept, f.tail())
 	}
 }
 
@@ -144,20 +144,20 @@ func (c *cluster) atRest(f *fleet) (kept int) {
 	f.t.Helper()
 	state := c.state()
 	if len(c.record.Moves) > 0 || state.MemberList.Open() || state.MemberList.Missing() {
-		f.t.Errorf("%s has the moves %+v, and the list %+v\n%s", c.name, c.record.Moves, state.MemberList, f.tail())
+		f.t.Errorf("%s has membership changes %+v and member list %+v\n%s", c.name, c.record.Moves, state.MemberList, f.tail())
 	}
 	if len(state.Claims) != len(state.Pods) || len(c.going) > 0 {
-		f.t.Errorf("%s has %d pods, and the claims %+v\n%s", c.name, len(state.Pods), state.Claims, f.tail())
+		f.t.Errorf("%s has %d pods and PVCs %+v\n%s", c.name, len(state.Pods), state.Claims, f.tail())
 	}
 	for _, v := range c.volumes {
 		left := slices.ContainsFunc(c.record.Left, func(disk regions.GivenUp) bool { return disk.UID == v.claimUID })
 		if held := c.keptClaims[v.claimName]; v.former != "" && !left && (held == nil || held.uid != v.claimUID) && !c.deniedRetention {
-			f.t.Errorf("volume %s was retained, and no claim keeps it: %+v\n%s", v.name, v, f.tail())
+			f.t.Errorf("PV %s was retained, but has no PVC: %+v\n%s", v.name, v, f.tail())
 		}
 	}
 	for _, slot := range c.record.Database.Slots {
 		if f.clusters[slot.Cluster].pods[slot.Pod()] == nil {
-			f.t.Errorf("%s has on record that a seed name leads to %q", c.name, slot)
+			f.t.Errorf("%s records a seed name that points to %q", c.name, slot)
 		}
 	}
 	return len(state.Kept)

@@ -71,7 +71,7 @@ func TestNameServerInstalled(t *testing.T) {
 			return e.Type == rollout.EventStepWait && strings.Contains(e.Message, "east") && strings.Contains(e.Message, "i/o timeout")
 		})
 		if !waited {
-			t.Error("nothing said what it waited for")
+			t.Error("the wait reason was not reported")
 		}
 	})
 }

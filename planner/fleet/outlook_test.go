@@ -25,16 +25,16 @@ func TestPlansTakeAsLongAsTheySay(t *testing.T) {
 		in := f.Observe(c.in)
 		plan := c.plan(in)
 		if plan.Outlook == nil {
-			t.Fatalf("%s: no outlook: %v", c.what, plan.Refusals)
+			t.Fatalf("%s: no estimate: %v", c.what, plan.Refusals)
 		}
 		course, err := f.Course(context.Background(), in, plan)
 		if err != nil {
 			t.Fatal(c.what, account(err))
 		}
 		said := time.Duration(plan.Outlook.Length.Seconds) * time.Second
-		t.Logf("%s: %s said, %s rehearsed", c.what, said, course.Took)
+		t.Logf("%s: %s estimated, %s rehearsed", c.what, said, course.Took)
 		if said < course.Took*3/4 || said > course.Took*5/4 {
-			t.Errorf("%s takes %s, and the plan says %s", c.what, course.Took, said)
+			t.Errorf("%s takes %s, but the plan estimates %s", c.what, course.Took, said)
 		}
 	}
 }
@@ -51,10 +51,10 @@ func TestChangesOfMembersTakeAsLongAsTheySay(t *testing.T) {
 			}
 			length := plan.Outlook.Length
 			said := time.Duration(length.Seconds) * time.Second
-			t.Logf("%s, %s: %s said, %s rehearsed", name, what, said, course.Took)
+			t.Logf("%s, %s: %s estimated, %s rehearsed", name, what, said, course.Took)
 			if open := len(length.Open) > 0; said > course.Took*4/3 || said < course.Took*3/4 && !open ||
 				!open && name == "cockroachdb" && what != "founding" {
-				t.Errorf("%s, %s takes %s, and the plan says %s and %q", name, what, course.Took, said, length.Open)
+				t.Errorf("%s, %s takes %s, but the plan estimates %s and %q", name, what, course.Took, said, length.Open)
 			}
 		}
 		for i, what := range []string{"founding", "more", "fewer"} {

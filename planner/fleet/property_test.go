@@ -144,7 +144,7 @@ func rehearse(t testing.TB, model *fleet.Fleet, in planner.Input, run string) {
 		t.Fatalf("%s: %v", run, err)
 	}
 	if broken := model.Broken(); len(broken) > 0 {
-		t.Fatalf("%s broke rules: %q", run, broken)
+		t.Fatalf("%s violated invariants: %q", run, broken)
 	}
 	if left := planner.Build(model.Observe(in)); !left.Empty() {
 		t.Fatalf("%s leaves steps: %+v, refusals %+v", run, left.Steps, left.Refusals)

@@ -21,8 +21,8 @@ func (f *fleet) releasedIs(want ...string) {
 		s, released := c.sets["bank"], slices.Contains(want, name)
 		recorded := slices.Contains(c.record.Database.Released, "bank")
 		if recorded != released || s.released != released || (s.spec.partition == 0) != released || s.spec.replicas != 3 {
-			f.t.Errorf("%s: released %t on record %t, partition %d of %d replicas; want released %t\n%s",
-				name, s.released, recorded, s.spec.partition, s.spec.replicas, released, f.tail())
+			f.t.Errorf("%s: released %t, recorded %t, partition %d of %d replicas; want released %t\n%s", name, s.released, recorded,
+				s.spec.partition, s.spec.replicas, released, f.tail())
 		}
 	}
 }
@@ -40,14 +40,14 @@ func TestRelease(t *testing.T) {
 		f.releasedIs("west", "north")
 		again := f.prepare(want(imageOne), "same")
 		if !again.plan.Empty() || !strings.Contains(fmt.Sprint(again.plan.Notes), "west: ") {
-			t.Errorf("the plan fights a release: %v, %v", again.plan.Steps, again.plan.Notes)
+			t.Errorf("the plan undoes the release: %v, %v", again.plan.Steps, again.plan.Notes)
 		}
 		if err := f.release(want(imageOne), "take back", true, "north").execute(); err != nil {
 			t.Fatal(account(err))
 		}
 		f.releasedIs("west")
 		if n := len(f.tookDown()); n != down {
-			t.Errorf("%d replicas went down by a release", n-down)
+			t.Errorf("the release took down %d replicas", n-down)
 		}
 		f.mustApply(want(imageTwo), "update")
 		f.releasedIs()
@@ -94,7 +94,7 @@ func TestReleaseCrashAtEveryWrite(t *testing.T) {
 					return fine
 				}
 				if err := c.execute(); err != nil && !c.dead {
-					t.Errorf("without a crash it ends with %v", account(err))
+					t.Errorf("without a crash, the run ended with %v", account(err))
 				}
 				reached = c.dead
 			}

@@ -48,7 +48,7 @@ func TestRulesForMembersAreNoticed(t *testing.T) {
 			f.mustApply(w, "install")
 			time.Sleep(time.Minute)
 			if how(rogue{f, f.prepare(w, "rogue").run}); !f.broke(rule) {
-				f.t.Errorf("nobody noticed\n%s", f.tail())
+				f.t.Errorf("the violation was not detected\n%s", f.tail())
 			}
 		}
 	}

@@ -39,6 +39,6 @@ func rehearsesMembers(t testing.TB, saved *planner.Saved, in planner.Input) {
 	}
 	err := model.Run(t.Context(), model.Observe(in), saved.Plan, "rehearsal", func(rollout.Event) {})
 	if members := len(model.database.roll.present()); err != nil || len(model.Broken()) > 0 || members != len(in.Topology.Replicas()) {
-		t.Errorf("its rehearsal ends with %d members and %v, and breaks %q", members, account(err), model.Broken())
+		t.Errorf("the rehearsal ended with %d members and %v, violations %q", members, account(err), model.Broken())
 	}
 }

@@ -50,7 +50,7 @@ func (f *fleet) goOnWith(w wanted, saved *planner.Saved, id string) {
 		f.t.Fatalf("the saved plan is stale after a crash: %v\n%s", moved, f.tail())
 	}
 	if err := f.command(in, plan, id).execute(); err != nil {
-		f.t.Fatalf("go on with the saved plan by %s: %v\n%s", id, account(err), f.tail())
+		f.t.Fatalf("resume the saved plan as %s: %v\n%s", id, account(err), f.tail())
 	}
 }
 

@@ -84,7 +84,7 @@ func (f *fleet) replacesLost(w wanted, begun bool, dies int) {
 	}
 	f.do(func() { f.ca, f.lostCA = certificates.Authorities{}, f.clusters["west"].certificates.Trusted })
 	if plan := planner.Build(f.rotation(w, "renew", planner.RotateCertificates)); len(plan.Refusals) == 0 {
-		f.t.Errorf("certificates are renewed by an authority whose key is lost: %+v", plan.Steps)
+		f.t.Errorf("certificates are renewed by a CA whose key is lost: %+v", plan.Steps)
 	}
 	for _, rotation := range []planner.Rotation{planner.RotateAuthority, planner.RotateFinish} {
 		for _, dies := range []int{dies, 0} {
@@ -118,7 +118,7 @@ func (f *fleet) replacesLost(w wanted, begun bool, dies int) {
 		given := f.clusters[name].certificates
 		if trusted, err := certificates.Parse([]byte(given.Trusted)); err != nil || len(trusted) != 1 ||
 			(certificates.Trust{Trusted: given.Trusted}).Includes(f.lostCA) {
-			f.t.Errorf("%s trusts %d authorities in the end (%v)\n%s", name, len(trusted), err, f.tail())
+			f.t.Errorf("%s trusts %d CAs at the end (%v)\n%s", name, len(trusted), err, f.tail())
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestLostAuthorityTakesNothingOut(t *testing.T) {
 			f.do(func() { f.ca, f.lostCA = certificates.Authorities{}, f.clusters["west"].certificates.Trusted })
 			refused := planner.RefuseRotation(f.rotation(three, "asked", ""), planner.RotateAuthority)
 			if refused == nil || len(refused.Steps) > 0 || len(refused.Refusals) != 1 || refused.Refusals[0].Code != "rotation-refused" {
-				f.t.Errorf("the rotation is answered with %+v", refused)
+				f.t.Errorf("the rotation returned %+v", refused)
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (f *fleet) replaced() {
 	for _, name := range f.names() {
 		given := f.clusters[name].certificates
 		if trusted, err := certificates.Parse([]byte(given.Trusted)); err != nil || len(trusted) != 1 || given.Generation != 3 {
-			f.t.Errorf("%s trusts %d authorities in generation %d (%v)\n%s", name, len(trusted), given.Generation, err, f.tail())
+			f.t.Errorf("%s trusts %d CAs in generation %d (%v)\n%s", name, len(trusted), given.Generation, err, f.tail())
 		}
 	}
 	f.trusted("the last one")
@@ -163,7 +163,7 @@ func (f *fleet) recordsTrust() {
 	f.t.Helper()
 	for _, name := range f.names() {
 		if got, want := f.clusters[name].record.Trust, (regions.TrustRecord{Trusted: f.clusters[name].certificates.Trusted}); got != want {
-			f.t.Errorf("%s has %+v on record, and its replicas trust %s", name, got, want.Trusted)
+			f.t.Errorf("%s records %+v, but its replicas trust %s", name, got, want.Trusted)
 		}
 	}
 }
@@ -252,7 +252,7 @@ func TestRotateCertificates(t *testing.T) {
 		}
 		for _, name := range f.names() {
 			if f.clusters[name].certificates.Chains["node"] == before[name] {
-				t.Errorf("%s has its former certificates", name)
+				t.Errorf("%s still has its previous certificates", name)
 			}
 		}
 		f.settled(w)
@@ -285,14 +285,14 @@ func TestNoStageBesideASilentRegion(t *testing.T) {
 			f.do(func() { f.silence("north", true) })
 			for _, rotation := range []planner.Rotation{planner.RotateAuthority, planner.RotateFinish} {
 				if planner.RefuseRotation(f.rotation(w, "more", rotation), rotation) == nil {
-					t.Errorf("after write %d: %s may begin beside a silent region", dies, rotation)
+					t.Errorf("after write %d: %s may begin while a region is unreachable", dies, rotation)
 				}
 			}
 			_ = f.apply(w, "beside") // what else it does is not asked here
 			for _, name := range f.names() {
 				if now := f.clusters[name].certificates.Generation; now > highest {
-					t.Errorf("after write %d: %s has generation %d beside a silent region, and %d was the highest before", dies, name, now,
-						highest)
+					t.Errorf("after write %d: %s has generation %d while a region is unreachable; the previous maximum was %d", dies,
+						name, now, highest)
 				}
 			}
 		})

@@ -41,7 +41,7 @@ func TestSetMadeSmallerByHand(t *testing.T) {
 		f.do(func() { f.clusters["east"].sets["bank"].write(func(n *spec) { n.replicas = 2 }) })
 		time.Sleep(time.Minute)
 		if err := c.execute(); !errors.Is(err, rollout.ErrOutdated) {
-			t.Errorf("got %v, want that the plan is outdated", err)
+			t.Errorf("got %v, want an outdated-plan error", err)
 		}
 	})
 }

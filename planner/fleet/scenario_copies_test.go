@@ -12,7 +12,7 @@ func TestNothingIsClaimedWhileCopiesAreMissing(t *testing.T) {
 	t.Parallel()
 	more := want(imageTwo)
 	more.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
-	for name, w := range map[string]wanted{"update": want(imageTwo), "update and growth": more} {
+	for name, w := range map[string]wanted{"update": want(imageTwo), "update and scale-up": more} {
 		simulate(t, defaults(), func(f *fleet) {
 			installed(f)
 			c := f.prepare(w, "run")
@@ -31,7 +31,7 @@ func TestNothingIsClaimedWhileCopiesAreMissing(t *testing.T) {
 				sure++
 				for _, id := range f.database.underReplicated(f.now()) { // events come under the model's lock
 					if f.database.members[id].up { // else it has just gone, which the run has yet to see
-						t.Errorf("%s: any region can fail safely at %s, it says, and %s lacks copies\n%s", name, e.Time, id, f.tail())
+						t.Errorf("%s: reports tolerating a region loss at %s, but %s lacks data replicas\n%s", name, e.Time, id, f.tail())
 					}
 				}
 			}
@@ -39,7 +39,7 @@ func TestNothingIsClaimedWhileCopiesAreMissing(t *testing.T) {
 				t.Fatal(account(err))
 			}
 			if last := c.events[len(c.events)-2]; sure == 0 || unsure == 0 || last.Health != nil && last.Health.Unsure {
-				t.Errorf("%s: %d pictures are sure and %d unsure, the last event is %+v", name, sure, unsure, last)
+				t.Errorf("%s: %d health snapshots are certain and %d uncertain, the last event is %+v", name, sure, unsure, last)
 			}
 		})
 	}

@@ -23,7 +23,7 @@ func (f *fleet) mustDestroy(w wanted, id string, data bool) {
 	}
 	time.Sleep(5 * time.Second)
 	if plan := f.destroy(w, id+"-again", data).plan; !plan.Empty() {
-		f.t.Errorf("something is left to destroy: %v", plan.Steps)
+		f.t.Errorf("destroy steps remain: %v", plan.Steps)
 	}
 }
 
@@ -53,13 +53,13 @@ func TestDestroy(t *testing.T) {
 		w := installed(f)
 		f.mustDestroy(w, "destroy", false)
 		if pods, claims, records, objects := f.left(); pods != 0 || claims != 9 || records != 3 || len(objects) > 0 {
-			t.Fatalf("%d pods, %d claims, %d records and %v are left", pods, claims, records, objects)
+			t.Fatalf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
 		}
 		f.mustApply(w, "back")
 		f.settled(w)
 		f.mustDestroy(w, "erase", true)
 		if pods, claims, records, objects := f.left(); pods+claims+records+len(objects) > 0 {
-			t.Fatalf("%d pods, %d claims, %d records and %v are left", pods, claims, records, objects)
+			t.Fatalf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
 		}
 	})
 }
@@ -105,7 +105,7 @@ func TestDestroyWithoutANamespace(t *testing.T) {
 		})
 		f.mustDestroy(w, "erase", true)
 		if pods, claims, records, objects := f.left(); pods+claims+records+len(objects) > 0 {
-			t.Errorf("%d pods, %d claims, %d records and %v are left", pods, claims, records, objects)
+			t.Errorf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
 		}
 	})
 }
@@ -121,14 +121,14 @@ func TestDestroyWhileASetEnds(t *testing.T) {
 		})
 		for _, id := range []string{"with-pods", "without-pods"} {
 			if err := f.destroy(w, id, false).execute(); err == nil {
-				t.Fatalf("%s is done, and the StatefulSet is still there", id)
+				t.Fatalf("%s finished, but the StatefulSet still exists", id)
 			}
 		}
 		last := f.destroy(w, "last", false)
 		f.do(func() { f.after(time.Minute, func() { c.collectorAway = false }) })
 		f.must(last)
 		if pods, _, _, objects := f.left(); pods+len(objects) > 0 {
-			t.Errorf("%d pods or sets and %v are left", pods, objects)
+			t.Errorf("%d pods or StatefulSets and %v remain", pods, objects)
 		}
 	})
 }

@@ -63,7 +63,7 @@ func discardKinds() []kind {
 	left := func(want int) func(*fleet) {
 		return func(f *fleet) {
 			if volumes, recorded := f.disks(); volumes != want || recorded > 0 {
-				f.t.Errorf("%d volumes are left, and %d on record\n%s", volumes, recorded, f.tail())
+				f.t.Errorf("%d volumes remain, %d are recorded\n%s", volumes, recorded, f.tail())
 			}
 		}
 	}

@@ -60,7 +60,7 @@ func TestDeletedClaims(t *testing.T) {
 		}
 		f.renewDisks(two, "renew")
 		if took := f.tookDown()[before+6:]; len(took) != w.replicas["east"] {
-			t.Errorf("renewing disks took down %v", took)
+			t.Errorf("replacing volumes took down %v", took)
 		}
 		f.mustApply(two, "update")
 		f.settled(two)
@@ -114,7 +114,7 @@ func TestCrashesWhileADiskIsLost(t *testing.T) {
 				f.must(f.loseDisk(w, id, "again"))
 			}
 			if f.database.members[id].emptied || len(f.clusters["west"].going) > 0 {
-				t.Errorf("killed at write %d: the data of %s is not whole", at, id)
+				t.Errorf("killed at write %d: the data of %s is not intact", at, id)
 			}
 			f.settled(w)
 		})
@@ -138,7 +138,7 @@ func TestDeletedNamespace(t *testing.T) {
 				f.do(func() { f.clusters["west"].terminateNamespace() })
 				plan := f.prepare(two, "meanwhile").plan
 				if going := plan.NamespacesGoing(); !slices.Equal(going, []string{"west"}) || plan.Summary.Disruptive > 0 {
-					t.Errorf("%s: going %v, %d replicas restart", name, going, plan.Summary.Disruptive)
+					t.Errorf("%s: terminating %v, %d replicas restart", name, going, plan.Summary.Disruptive)
 				}
 			}
 			time.Sleep(time.Minute)
@@ -172,7 +172,7 @@ func TestRotationWaitsForDisks(t *testing.T) {
 		}
 		f.do(func() { f.clusters["east"].deleteClaim(bankIn("east", 0), regions.Retain) })
 		if planner.RefuseRotation(f.rotation(w, "authority", ""), planner.RotateAuthority) == nil {
-			t.Error("the authority would be replaced")
+			t.Error("the CA would be replaced")
 		}
 		if refused := planner.RefuseRotation(f.rotation(w, "certificates", ""), planner.RotateCertificates); refused != nil {
 			t.Errorf("new certificates are refused with %+v", refused.Refusals)

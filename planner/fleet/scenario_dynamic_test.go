@@ -22,8 +22,8 @@ func TestLifeWithAListOfMembers(t *testing.T) {
 		}
 	}
 	scenarios(t, map[string]func(*fleet){
-		"sets are deleted": lives(func(f *fleet) { f.deletes("east", "west", "north") }),
-		"a region is emptied": lives(func(f *fleet) {
+		"StatefulSets are deleted": lives(func(f *fleet) { f.deletes("east", "west", "north") }),
+		"a region is evacuated": lives(func(f *fleet) {
 			f.must(f.evacuate(w, "r-east", "away"))
 			f.must(f.restore(w, "r-east", "back"))
 		}),
@@ -68,22 +68,22 @@ func TestMishapsHalfway(t *testing.T) {
 	}
 	wipe, west := func(f *fleet, id regions.ReplicaID) { f.wipe(id) }, bankIn("west", 0)
 	scenarios(t, map[string]func(*fleet){
-		"the learner's disk is emptied":   halfway(three, five, follows, replaced(five, bankIn("west", 1), wipe)),
-		"its neighbour's disk is emptied": halfway(three, five, follows, replaced(five, west, wipe)),
-		"a disk is lost before the database is told": func(f *fleet) {
+		"the learner's volume is wiped":                  halfway(three, five, follows, replaced(five, bankIn("west", 1), wipe)),
+		"the volume of the learner's neighbour is wiped": halfway(three, five, follows, replaced(five, west, wipe)),
+		"volume lost before the membership change": func(f *fleet) {
 			f.mustApply(three, "install")
 			f.killedWhen(f.prepare(five, "killed"), func() bool { return len(f.clusters["west"].record.Moves) > 0 })
 			replaced(five, west, wipe)(f)
 			f.must(f.prepare(five, "again"))
 			f.regrouped(five, 1)
 		},
-		"a disk is lost beside a removal":   halfway(five, three, isGone, replaced(three, west, (*fleet).losesVolume)),
-		"a disk is lost while nodes leave":  halfway(seven, fewer, isLeaving, replaced(fewer, west, (*fleet).losesVolume)),
-		"a leaving node loses its disk":     halfway(seven, fewer, isLeaving, func(f *fleet) { f.losesVolume(bankIn("east", 2)) }),
-		"a leaving node's disk is emptied":  halfway(seven, fewer, isLeaving, func(f *fleet) { f.wipe(bankIn("east", 2)) }),
-		"the record forgets a join":         halfway(three, five, isLearner, forgets),
-		"the record forgets a removal":      halfway(five, three, isGone, forgets),
-		"the record forgets a decommission": halfway(seven, fewer, isLeaving, forgets),
+		"volume lost during a removal":             halfway(five, three, isGone, replaced(three, west, (*fleet).losesVolume)),
+		"volume lost during a decommission":        halfway(seven, fewer, isLeaving, replaced(fewer, west, (*fleet).losesVolume)),
+		"a decommissioning node loses its volume":  halfway(seven, fewer, isLeaving, func(f *fleet) { f.losesVolume(bankIn("east", 2)) }),
+		"a decommissioning node's volume is wiped": halfway(seven, fewer, isLeaving, func(f *fleet) { f.wipe(bankIn("east", 2)) }),
+		"recorded join is lost":                    halfway(three, five, isLearner, forgets),
+		"recorded removal is lost":                 halfway(five, three, isGone, forgets),
+		"recorded decommission is lost":            halfway(seven, fewer, isLeaving, forgets),
 	})
 }
 
@@ -115,10 +115,10 @@ func TestFixedListComesBack(t *testing.T) {
 		}
 		static := wantEtcd(etcdOne)
 		if f.mustApply(static, "install"); warns(static.at(etcdTwo)) {
-			t.Error("the members of a static etcd are said to be fixed again")
+			t.Error("a static etcd gets the note about returning to a static member list")
 		}
 		if f.mustApply(threeMembers(), "dynamic"); !warns(static) || warns(threeMembers().at(etcdTwo)) {
-			t.Errorf("without the line it notes %q", f.prepare(static, "next").plan.Notes)
+			t.Errorf("without the field, the notes are %q", f.prepare(static, "next").plan.Notes)
 		}
 	})
 }
@@ -132,7 +132,7 @@ func TestPromiseBesideALearner(t *testing.T) {
 		for _, w := range []wanted{threeMembers(), fiveMembers()} {
 			p := f.prepare(w, "again").plan.Promise
 			if !p.AtRest.Survives[regions.FailureRegion] || !p.Now.Survives[regions.FailureRegion] {
-				t.Errorf("at rest %s, now %s", p.AtRest, p.Now)
+				t.Errorf("steady state %s, now %s", p.AtRest, p.Now)
 			}
 		}
 	})
@@ -153,7 +153,7 @@ func TestQuorumWhileOneIsReplaced(t *testing.T) {
 		}
 		twoVoters := []regions.Replication{{Of: "the member list", Voters: 2}}
 		if now := planner.ExposureShown(twoVoters, in.Topology, states, nil); now.Slack != 0 {
-			t.Errorf("two of two voters are up, and %s", now)
+			t.Errorf("two of two voters are up, but got %s", now)
 		}
 	})
 }
@@ -167,7 +167,7 @@ func TestAnotherLeaverFails(t *testing.T) {
 		c := f.prepare(threeMembers(), "fewer")
 		f.losesVolume(c.plan.Removed()[1])
 		if err := c.execute(); err == nil || f.anyMember(isGone)() {
-			t.Errorf("it has begun, and ended with %v\n%s", err, f.tail())
+			t.Errorf("the removal started, but ended with %v\n%s", err, f.tail())
 		}
 		f.must(f.prepare(threeMembers(), "again"))
 		f.regrouped(threeMembers(), 1)
@@ -185,7 +185,7 @@ func TestMembersThatCannotBeListed(t *testing.T) {
 		f.must(f.replace(w, id, "replace"))
 		f.settled(w)
 		if kept := f.clusters["east"].atRest(f); kept != 1 {
-			t.Errorf("%d disks are kept", kept)
+			t.Errorf("%d volumes are retained", kept)
 		}
 	})
 }

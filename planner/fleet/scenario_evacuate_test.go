@@ -43,7 +43,7 @@ func (f *fleet) gone(w wanted, cluster string) {
 	defer f.mu.Unlock()
 	c := f.clusters[cluster]
 	if len(c.pods) > 0 || len(c.claims) != w.replicas[cluster] || f.leader().Cluster == cluster {
-		f.t.Errorf("%d pods and %d volumes are left in %s, and %s leads", len(c.pods), len(c.claims), cluster, f.leader())
+		f.t.Errorf("%d pods and %d volumes remain in %s, and the leader is %s", len(c.pods), len(c.claims), cluster, f.leader())
 	}
 }
 
@@ -77,13 +77,13 @@ func TestEvacuate(t *testing.T) {
 				f.must(c)
 				f.gone(w, "east")
 				if name == "etcd" && f.handedOver() != 1 {
-					f.t.Errorf("leadership was handed over %d times", f.handedOver())
+					f.t.Errorf("leadership was transferred %d times", f.handedOver())
 				}
 				if again := f.evacuate(w, "r-east", "twice").plan; !again.Empty() {
-					f.t.Errorf("there is something left to do: %v", again.Steps)
+					f.t.Errorf("steps remain: %v", again.Steps)
 				}
 				if meanwhile := f.prepare(w, "meanwhile").plan; !meanwhile.Empty() {
-					f.t.Errorf("an apply would do something: %v", meanwhile.Steps)
+					f.t.Errorf("the apply plan is not empty: %v", meanwhile.Steps)
 				}
 				f.must(f.restore(w, "r-east", "restore"))
 				f.settled(w)
@@ -110,7 +110,7 @@ func TestEvacuationKilledNearItsEnd(t *testing.T) {
 			return fine
 		}
 		if err := killed.execute(); !killed.dead {
-			t.Fatalf("it was not killed, and ends with %v", err)
+			t.Fatalf("the run was not killed, and ended with %v", err)
 		}
 		again, began := f.evacuate(w, "r-east", "again"), time.Time{}
 		again.on = func(e rollout.Event) {
@@ -118,12 +118,12 @@ func TestEvacuationKilledNearItsEnd(t *testing.T) {
 			case e.Step == "leave" && e.Type == rollout.EventStepStart:
 				began = e.Time
 			case e.Step == "leave" && e.Type == rollout.EventStepDone && e.Time.Sub(began) > 5*time.Second:
-				t.Errorf("it waited %s for replicas that had ended", e.Time.Sub(began))
+				t.Errorf("waited %s for replicas that had already terminated", e.Time.Sub(began))
 			}
 		}
 		f.must(again)
 		if began.IsZero() {
-			t.Error("nobody looked whether the replicas have ended")
+			t.Error("replica termination was not checked")
 		}
 		f.gone(w, "east")
 		f.must(f.restore(w, "r-east", "restore"))
@@ -204,17 +204,17 @@ func TestFailoverEndsWhenOthersFall(t *testing.T) {
 		})
 		err := c.execute()
 		if err == nil || !strings.Contains(err.Error(), "west/bank-1") || f.Now().Sub(fell) > time.Minute {
-			t.Errorf("%s after it fell, the drill ended with %v", f.Now().Sub(fell), err)
+			t.Errorf("%s after the other failure, the drill ended with %v", f.Now().Sub(fell), err)
 		}
 		in := f.input(w, "back") // the other one stays away
 		_ = f.command(in, planner.BuildFailback(in, "r-east", replicasOf(in, "r-east")), "back").execute()
 		for name, p := range f.clusters["east"].pods {
 			if !p.up() || p.readySince.Sub(fell) > 2*time.Minute {
-				t.Errorf("%s was back %s after the other fell", name, p.readySince.Sub(fell))
+				t.Errorf("%s was ready %s after the other failure", name, p.readySince.Sub(fell))
 			}
 		}
 		if len(f.clusters["east"].pods) != w.replicas["east"] {
-			t.Errorf("%d replicas are back", len(f.clusters["east"].pods))
+			t.Errorf("%d replicas were restored", len(f.clusters["east"].pods))
 		}
 	})
 }
@@ -233,7 +233,7 @@ func TestFailoverEndsWhenOthersAreUnwell(t *testing.T) {
 			}
 		}
 		if err := c.execute(); err == nil || f.Now().Sub(left) > 3*time.Minute {
-			t.Errorf("%s after the region went, the drill ended with %v", f.Now().Sub(left), err)
+			t.Errorf("%s after the evacuation, the drill ended with %v", f.Now().Sub(left), err)
 		}
 	})
 }
@@ -261,7 +261,7 @@ func TestInterruptedFailover(t *testing.T) {
 				return
 			}
 			if took := f.Now().Sub(stopped); took > time.Minute {
-				t.Errorf("interrupted at step %d, the drill went on for %s", at, took)
+				t.Errorf("interrupted at step %d, the drill continued for %s", at, took)
 			}
 			in := f.input(w, "back")
 			if plan := planner.BuildFailback(in, "r-east", replicasOf(in, "r-east")); err != nil && !plan.Empty() {
@@ -273,7 +273,7 @@ func TestInterruptedFailover(t *testing.T) {
 		})
 	}
 	if brought < 3 {
-		t.Errorf("the region was brought back %d times", brought)
+		t.Errorf("the region was restored %d times", brought)
 	}
 }
 

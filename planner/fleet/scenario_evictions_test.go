@@ -120,7 +120,7 @@ func TestEvictionsElsewhereAreRefused(t *testing.T) {
 			t.Fatal(account(err))
 		}
 		if !refused || !allowed {
-			t.Errorf("before the gate refused: %t; after it allowed: %t", refused, allowed)
+			t.Errorf("refused before the health gate: %t; allowed after it: %t", refused, allowed)
 		}
 	})
 }
@@ -137,10 +137,10 @@ func TestEvictionsAfterACrash(t *testing.T) {
 			}
 		}
 		if err := c.execute(); err == nil {
-			t.Fatal("it should have died")
+			t.Fatal("the run should have been killed")
 		}
 		if f.evict("north", 1) != nil {
-			t.Error("an eviction is allowed as soon as the run is dead")
+			t.Error("an eviction is allowed immediately after the run is killed")
 		}
 		time.Sleep(refusalLasts)
 		if f.evict("north", 1) == nil {
@@ -175,7 +175,7 @@ func TestEvictionsThatCannotBeRefused(t *testing.T) {
 		}
 		for _, name := range f.names() {
 			if told[name] != 1 {
-				t.Errorf("%s was named %d times", name, told[name])
+				t.Errorf("%s was reported %d times", name, told[name])
 			}
 		}
 		f.settled(two)
@@ -223,7 +223,7 @@ func TestLastEvictionBeforeTheUpdate(t *testing.T) {
 			if e.Type == rollout.EventStepWait && e.Step == "west/partition/bank-2" && strings.Contains(e.Message, "north/bank-1") {
 				waited = true
 				if !f.clusters["east"].refusedUntil.IsZero() {
-					t.Error("they are still refused")
+					t.Error("evictions are still refused")
 				}
 			}
 		}
@@ -231,7 +231,7 @@ func TestLastEvictionBeforeTheUpdate(t *testing.T) {
 			t.Fatal(account(err))
 		}
 		if !waited || f.mostDown != 1 {
-			t.Errorf("it waited: %t; %d replicas were down at once", waited, f.mostDown)
+			t.Errorf("waited: %t; %d replicas were down at once", waited, f.mostDown)
 		}
 		f.settled(two)
 	})
@@ -258,7 +258,7 @@ func TestEvictionsWhilePaused(t *testing.T) {
 			say(true)
 			f.after(time.Hour, func() {
 				if !f.clusters["north"].refusedUntil.IsZero() {
-					t.Error("they are refused by a run that is paused")
+					t.Error("a paused run refuses evictions")
 				}
 				say(false)
 			})
@@ -268,7 +268,7 @@ func TestEvictionsWhilePaused(t *testing.T) {
 			t.Fatal(account(err))
 		}
 		if !waited {
-			t.Error("it was not paused")
+			t.Error("the run was not paused")
 		}
 		f.settled(two)
 	})

@@ -36,7 +36,7 @@ func TestTwoEmptyDisks(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){
 		"static": func(f *fleet) {
 			if emptied(f, wantEtcd(etcdOne)); !f.broke("second database") {
-				f.t.Errorf("they founded none\n%s", f.tail())
+				f.t.Errorf("no second database was bootstrapped\n%s", f.tail())
 			}
 		},
 		"dynamic": func(f *fleet) {
@@ -47,7 +47,7 @@ func TestTwoEmptyDisks(t *testing.T) {
 			_ = f.replace(threeMembers(), bankIn("east", 0), "replace").execute()
 			time.Sleep(10 * time.Minute)
 			if east, west := f.waiting(bankIn("east", 0)), f.waiting(bankIn("west", 0)); east != crashLoop || west != crashLoop {
-				f.t.Errorf("they wait for %q and %q\n%s", east, west, f.tail())
+				f.t.Errorf("the pods wait for %q and %q\n%s", east, west, f.tail())
 			}
 		},
 	})
@@ -77,7 +77,7 @@ func TestReplace(t *testing.T) {
 				m.happens(f)
 				_ = f.apply(w, "meanwhile")
 				if f.etcd() != nil && how != "healthy" && f.waiting(id) == "" {
-					f.t.Errorf("it is back\n%s", f.tail())
+					f.t.Errorf("the replica came back\n%s", f.tail())
 				}
 				f.must(f.replace(w, id, "replace"))
 				f.regrouped(w, m.kept)
@@ -107,7 +107,7 @@ func TestReplaceOfSeveral(t *testing.T) {
 			f.mustApply(w, "install")
 			f.rebuild("east", "second")
 			if f.must(f.says(w, "said", "east")); f.clusters["east"].state().MemberList.Missing() {
-				f.t.Errorf("east has no list of members\n%s", f.tail())
+				f.t.Errorf("east has no member list\n%s", f.tail())
 			}
 			for _, r := range w.topology(f.t).Replicas() {
 				if r.ID.Cluster == "east" {
@@ -132,7 +132,7 @@ func TestFounderThatNeverStarted(t *testing.T) {
 		f.killedWhen(f.prepare(w, "install"), func() bool { return f.clusters["east"].pods[id.Pod()] != nil })
 		f.do(func() { f.clusters["north"].provide(id).volume.damaged = true })
 		if err := f.apply(w, "again"); err == nil || !f.clusters["north"].state().MemberList.Founds() {
-			f.t.Errorf("the run ended with %v, and the list is %+v", err, f.clusters["north"].list)
+			f.t.Errorf("the run ended with %v, and the member list is %+v", err, f.clusters["north"].list)
 		}
 	}
 	scenarios(t, map[string]func(*fleet){
@@ -162,7 +162,7 @@ func TestListsAreClosedFirst(t *testing.T) {
 			time.Sleep(time.Minute)
 			c := next(f)
 			if len(c.plan.Steps) == 0 || c.plan.Steps[0].Kind != planner.KindList {
-				f.t.Errorf("it begins with something else: %v, refused with %v", c.plan.Steps, c.plan.Refusals)
+				f.t.Errorf("unexpected first step: %v, refused with %v", c.plan.Steps, c.plan.Refusals)
 			}
 			f.must(c)
 			time.Sleep(time.Minute)
@@ -175,7 +175,7 @@ func TestListsAreClosedFirst(t *testing.T) {
 	apply := func(f *fleet) *command { return f.prepare(w, "next") }
 	restart := func(f *fleet) *command { return f.restart(w, "east/bank-1", "next") }
 	scenarios(t, map[string]func(*fleet){
-		"missing": mended(missing, apply), "a pod waits for it": mended(stuck, apply), "open": mended(open, apply),
+		"missing": mended(missing, apply), "a pod waits for the list": mended(stuck, apply), "open": mended(open, apply),
 		"missing before a restart": mended(missing, restart), "open before a restart": mended(open, restart),
 	})
 }

@@ -175,16 +175,17 @@ func TestDisksGrowWithOtherChanges(t *testing.T) {
 		from, to        wanted
 		restarts, grown int
 	}{
-		"image":          {fiveNodes(), fiveNodes().at(imageTwo), 5, 5},
-		"image of etcd":  {wantEtcd(etcdOne), wantEtcd(etcdTwo), 3, 3},
-		"more":           {fiveNodes(), sevenNodes(), 0, 5},
-		"more and image": {fiveNodes(), sevenNodes().at(imageTwo), 5, 5},
-		"fewer":          {sevenNodes(), fiveNodes(), 0, 5},
-		"more members":   {threeMembers(), fiveMembers(), 0, 3},
-		"fewer members":  {fiveMembers(), threeMembers(), 0, 3},
-		"moved":          {sevenNodes(), sevenNodes().with(2, 3, 2), 0, 6},
-		"region":         {threeMembers(), threeMembers().and(addSouth), 0, 3},
-		"per zone":       {zoned(fiveNodes(), fiveNodes().replicas), zoned(sevenNodes(), sevenNodes().replicas).at(imageTwo), 5, 5},
+		"image":                     {fiveNodes(), fiveNodes().at(imageTwo), 5, 5},
+		"etcd image update":         {wantEtcd(etcdOne), wantEtcd(etcdTwo), 3, 3},
+		"more":                      {fiveNodes(), sevenNodes(), 0, 5},
+		"scale-up and image update": {fiveNodes(), sevenNodes().at(imageTwo), 5, 5},
+		"fewer":                     {sevenNodes(), fiveNodes(), 0, 5},
+		"more members":              {threeMembers(), fiveMembers(), 0, 3},
+		"fewer members":             {fiveMembers(), threeMembers(), 0, 3},
+		"moved":                     {sevenNodes(), sevenNodes().with(2, 3, 2), 0, 6},
+		"region":                    {threeMembers(), threeMembers().and(addSouth), 0, 3},
+		"per zone": {zoned(fiveNodes(), fiveNodes().replicas), zoned(sevenNodes(), sevenNodes().replicas).at(imageTwo),
+			5, 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onDisks(t, whileMounted, test.from, func(f *fleet) {

@@ -65,7 +65,7 @@ func TestLeadershipMovesFirst(t *testing.T) {
 						moves = 2 // no other is updated yet: to the last one, and back in its turn
 					}
 					if got := f.handedOver(); got != moves {
-						t.Errorf("leadership was moved %d times, not %d", got, moves)
+						t.Errorf("leadership was transferred %d times, want %d", got, moves)
 					}
 				})
 			})
@@ -117,7 +117,7 @@ func TestHandoverIsJournaled(t *testing.T) {
 			string(journal.StepWrote) + " west/partition/bank-0 leadership of north/bank-0",
 		}
 		if !slices.Equal(steps, want) {
-			t.Errorf("the journal says %q", steps)
+			t.Errorf("the journal contains %q", steps)
 		}
 	})
 }
@@ -209,7 +209,7 @@ func TestLeaderMovesByItself(t *testing.T) {
 		}
 		f.settled(two)
 		if got := f.handedOver(); got != 1 { // away from east, in its turn
-			t.Errorf("leadership was moved %d times", got)
+			t.Errorf("leadership was transferred %d times", got)
 		}
 	})
 }
@@ -237,7 +237,7 @@ func TestNobodyLeads(t *testing.T) {
 		}
 		f.settled(two)
 		if got := f.handedOver(); got == 0 || !told {
-			t.Errorf("leadership was moved %d times, the wait was told: %t", got, told)
+			t.Errorf("leadership was transferred %d times, wait reported: %t", got, told)
 		}
 	})
 }
@@ -260,7 +260,7 @@ func TestMuteReplica(t *testing.T) {
 			return e.Type == rollout.EventNote && strings.Contains(e.Message, "west/bank-0")
 		})
 		if !told {
-			t.Error("nothing was said of it")
+			t.Error("the unresponsive replica was not reported")
 		}
 	})
 }

@@ -82,7 +82,7 @@ func TestSetsMadeAnew(t *testing.T) {
 						}
 					}
 					if want := map[string]int{imageOne: 9, imageTwo: 0}[image]; kept != want {
-						t.Errorf("%d of 9 pods are those of before, want %d", kept, want)
+						t.Errorf("%d of 9 pods were preserved, want %d", kept, want)
 					}
 				})
 			})
@@ -175,10 +175,10 @@ func TestSetDeletedDuringARun(t *testing.T) {
 				}
 			})
 			if err := c.execute(); err == nil {
-				t.Errorf("deleted with %s: the run went on", with)
+				t.Errorf("deleted with %s: the run continued", with)
 			}
 			if took := time.Since(began); took > 6*time.Minute {
-				t.Errorf("deleted with %s: the run ended %s after it began, and the set was gone after 5 minutes", with, took)
+				t.Errorf("deleted with %s: the run took %s, but the StatefulSet was deleted after 5 minutes", with, took)
 			}
 			f.mustApply(want(imageTwo), "again")
 			f.settled(want(imageTwo))
@@ -202,7 +202,7 @@ func TestSetsDeletedWithTheirPods(t *testing.T) {
 			before := len(f.tookDown())
 			f.mustApply(want(imageTwo), "update")
 			if took := f.tookDown()[before:]; len(took) != 9 {
-				t.Errorf("%d sets deleted: %d replicas were updated one at a time, want 9", len(clusters), len(took))
+				t.Errorf("%d StatefulSets deleted: %d replicas were updated one at a time, want 9", len(clusters), len(took))
 			}
 			f.settled(want(imageTwo))
 		})
@@ -226,7 +226,7 @@ func TestDestroyWithoutSets(t *testing.T) {
 		}
 		f.must(c)
 		if pods, claims, _, _ := f.left(); pods != 0 || claims != 9 {
-			t.Errorf("%d pods and %d claims are left", pods, claims)
+			t.Errorf("%d pods and %d PVCs remain", pods, claims)
 		}
 	})
 }
@@ -251,10 +251,10 @@ func TestSetsDeletedBeneathAnApply(t *testing.T) {
 			return fine
 		}
 		if err := c.execute(); err == nil || !gone {
-			t.Errorf("the run ended well (%t)", gone)
+			t.Errorf("the run succeeded (%t)", gone)
 		}
 		if now := f.uids(); !maps.Equal(now, before) {
-			t.Errorf("replicas went: %v, and before %v", now, before)
+			t.Errorf("replicas changed: now %v, before %v", now, before)
 		}
 		f.mustApply(w, "again")
 		f.settled(w)

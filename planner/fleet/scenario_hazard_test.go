@@ -32,7 +32,7 @@ func TestReplicaDeletedByHandMakesItWait(t *testing.T) {
 			return e.Type == rollout.EventStepWait && strings.Contains(e.Message, "north/bank-1")
 		})
 		if !waited {
-			t.Errorf("it did not wait for north/bank-1")
+			t.Errorf("the run did not wait for north/bank-1")
 		}
 	})
 }
@@ -51,7 +51,7 @@ func TestUnreachableClusterStopsTheRun(t *testing.T) {
 		err := c.execute()
 		stopped(t, err, "east")
 		if !errors.As(err, &unreachableError{}) {
-			t.Errorf("the error does not carry the cluster's own: %v", err)
+			t.Errorf("the error does not wrap the cluster's error: %v", err)
 		}
 		if got := f.tookDown(); len(got) != 1 {
 			t.Errorf("taken down: %v", got)
@@ -211,7 +211,7 @@ func TestPromiseBeforeBudget(t *testing.T) {
 				f.byHand("north", 0)
 			}
 			if !f.etcd().majority() {
-				t.Errorf("no majority is left at %s %s", e.Type, e.Step)
+				t.Errorf("quorum is lost at %s %s", e.Type, e.Step)
 			}
 		}
 		if err := c.execute(); err != nil {
@@ -238,7 +238,7 @@ func TestAWatchThatIsMistaken(t *testing.T) {
 		}
 		// a fresh look a minute for each of three replicas, and one for the rest
 		if late := time.Since(began) - took; late > 4*time.Minute {
-			t.Errorf("it took %s longer than usual", late)
+			t.Errorf("the run took %s longer than usual", late)
 		}
 		f.settled(mistaken)
 	})

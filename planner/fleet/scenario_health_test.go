@@ -32,10 +32,10 @@ func TestHealthIsTold(t *testing.T) {
 				t.Errorf("%d replicas are shown down at once", out)
 			}
 			if out > 0 && e.Health.Exposure.Slack >= pictures[0].Health.Exposure.Slack {
-				t.Errorf("with %d down the slack is still %d", out, e.Health.Exposure.Slack)
+				t.Errorf("with %d down, the quorum margin is still %d", out, e.Health.Exposure.Slack)
 			}
 			if i > 0 && i < len(pictures)-1 && e.Time.Sub(last.Time) < time.Second {
-				t.Errorf("two pictures within %s", e.Time.Sub(last.Time))
+				t.Errorf("two health snapshots within %s", e.Time.Sub(last.Time))
 			}
 			last = e
 		}
@@ -44,7 +44,7 @@ func TestHealthIsTold(t *testing.T) {
 		}
 		for _, r := range last.Health.Replicas {
 			if r.State != rollout.ReplicaServing || !r.Updated || r.Region == "" {
-				t.Errorf("the last picture shows %+v", r)
+				t.Errorf("the last health snapshot shows %+v", r)
 			}
 		}
 		if end := c.events[len(c.events)-1]; end.Type != rollout.EventRunEnd {

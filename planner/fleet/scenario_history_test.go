@@ -75,7 +75,7 @@ func TestEveryClusterTellsHowFarADeadRunCame(t *testing.T) {
 					run := world.onRecord(cluster, "killed")
 					if run.Outcome == regions.OutcomeFailed || run.Done > len(killed.steps) ||
 						killed.began(run.Step) < killed.began(acted) {
-						t.Errorf("killed at %s %d, when it had begun %q: %s tells %+v", point.op, point.nth, acted, cluster, run)
+						t.Errorf("killed at %s %d after starting %q: %s records %+v", point.op, point.nth, acted, cluster, run)
 					}
 					if acted != "" && run.Who != "" {
 						told++
@@ -85,7 +85,7 @@ func TestEveryClusterTellsHowFarADeadRunCame(t *testing.T) {
 		}
 	}
 	if told < sampling.Size(t, 3, 30) {
-		t.Errorf("only %d clusters had something to tell", told)
+		t.Errorf("only %d clusters recorded the run", told)
 	}
 }
 
@@ -130,13 +130,13 @@ func TestTheEndOfARunIsOnRecord(t *testing.T) {
 					run := f.onRecord(cluster, "run")
 					if run.Outcome != test.want || run.Ended.Before(run.Started) || run.Steps != len(c.steps) ||
 						(run.Done == run.Steps) != (err == nil) {
-						t.Errorf("%s tells %+v of a run that ended with %v", cluster, run, err)
+						t.Errorf("%s records %+v for a run that ended with %v", cluster, run, err)
 					}
 					if (run.Reason != "") != (test.want == regions.OutcomeFailed) {
-						t.Errorf("%s gives the reason %q", cluster, run.Reason)
+						t.Errorf("%s records the reason %q", cluster, run.Reason)
 					}
 					if before := f.onRecord(cluster, "install"); before.Outcome != regions.OutcomeDone {
-						t.Errorf("%s tells %+v of the run before", cluster, before)
+						t.Errorf("%s records %+v for the previous run", cluster, before)
 					}
 				}
 			})
@@ -164,7 +164,7 @@ func TestARunGoesOnWhereItIsNotRecorded(t *testing.T) {
 			return fine
 		}
 		if err := c.execute(); err != nil {
-			t.Errorf("it ends with %v", account(err))
+			t.Errorf("the run ended with %v", account(err))
 		}
 		notes := 0
 		for _, e := range c.events {
@@ -173,11 +173,11 @@ func TestARunGoesOnWhereItIsNotRecorded(t *testing.T) {
 			}
 		}
 		if lost < 6 || notes != len(f.names()) {
-			t.Errorf("%d writes were lost, and %d notes told of it", lost, notes)
+			t.Errorf("%d writes were lost, and %d notes reported it", lost, notes)
 		}
 		for _, cluster := range f.names() {
 			if run := f.onRecord(cluster, "run"); run.Outcome != regions.OutcomeDone {
-				t.Errorf("%s tells %+v", cluster, run)
+				t.Errorf("%s records %+v", cluster, run)
 			}
 		}
 	})

@@ -104,14 +104,14 @@ func (f *fleet) handsOn(w wanted, renewed []string, dies int, meanwhile ...strin
 		f.t.Fatalf("again: %s\n%s", account(err), f.tail())
 	}
 	if left := f.manages(w, "last").plan; !left.Empty() {
-		f.t.Errorf("a last run would do %+v\n%s", left.Steps, f.tail())
+		f.t.Errorf("steps remain: %+v\n%s", left.Steps, f.tail())
 	}
 	f.do(func() {
 		for _, name := range f.names() {
 			c := f.clusters[name]
 			if got, want := c.certificates.Chains["node"]+c.certificates.Chains["member"],
 				c.issued.Chains["node"]+c.issued.Chains["member"]; got != want {
-				f.t.Errorf("%s has not got the new certificates", name)
+				f.t.Errorf("%s did not receive the new certificates", name)
 			}
 		}
 	})

@@ -33,7 +33,7 @@ func (f *fleet) hasLeft(w wanted, cluster string) {
 	for _, name := range f.names() {
 		r := f.clusters[name].record
 		if _, evacuated := r.Evacuations[cluster]; evacuated || r.Clusters[cluster] != "" {
-			f.t.Errorf("%s still knows %s: %+v\n%s", name, cluster, r, f.tail())
+			f.t.Errorf("%s still records %s: %+v\n%s", name, cluster, r, f.tail())
 		}
 	}
 }
@@ -219,7 +219,7 @@ func TestUnseenRegionDoesNotLeave(t *testing.T) {
 		f.do(func() { f.silence("south", true) })
 		silent := f.prepare(threeMembers(), "silent")
 		f.isRefused(silent, "silent-cluster")
-		assert.Assert(t, !silent.plan.Promise.Now.Survives[regions.FailureRegion], "its members count as down")
+		assert.Assert(t, !silent.plan.Promise.Now.Survives[regions.FailureRegion], "the region's members should count as down")
 		f.do(func() { f.silence("south", false); f.silence("east", true) })
 		f.isRefused(f.prepare(threeMembers(), "another"), "silent-cluster")
 		f.do(func() { f.silence("east", false); f.clusters["south"].uid = "other"; f.clusters["south"].touch() })

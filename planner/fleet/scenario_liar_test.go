@@ -13,10 +13,10 @@ import (
 func TestOneClusterLiesAboutTheLock(t *testing.T) {
 	t.Parallel()
 	for name, lie := range map[string]regions.Term{
-		"the last number": {Epoch: math.MaxInt},
-		"a high number":   {Epoch: math.MaxInt / 4},
-		"the only voter":  {Epoch: 99, Electorate: regions.Electorate{Epoch: 99, Version: 1, Voters: []string{"west"}}},
-		"nobody's votes":  {Epoch: 99, Electorate: regions.Electorate{Epoch: 99, Version: 1, Voters: []string{"ghost", "phantom"}}},
+		"maximum epoch":  {Epoch: math.MaxInt},
+		"high epoch":     {Epoch: math.MaxInt / 4},
+		"the only voter": {Epoch: 99, Electorate: regions.Electorate{Epoch: 99, Version: 1, Voters: []string{"west"}}},
+		"unknown voters": {Epoch: 99, Electorate: regions.Electorate{Epoch: 99, Version: 1, Voters: []string{"ghost", "phantom"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -63,7 +63,7 @@ func TestOneClusterIsNeverUnlocked(t *testing.T) {
 			err := c.execute()
 			close(ended)
 			if (err == nil) != (len(squatted) == 1) {
-				t.Errorf("others have the Leases of %v: the run ends with %v", squatted, err)
+				t.Errorf("the Leases of %v are held by others: the run ended with %v", squatted, err)
 			}
 		})
 	}

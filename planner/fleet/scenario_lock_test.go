@@ -32,7 +32,7 @@ func TestStopAfterTheCurrentStep(t *testing.T) {
 		})
 		last := steps[len(steps)-1]
 		if last.Type != rollout.EventStepDone || last.Step != "west/partition/bank-2" {
-			t.Errorf("the last step was not ended: %+v", last)
+			t.Errorf("the last step did not finish: %+v", last)
 		}
 		if got := f.tookDown(); len(got) != 1 {
 			t.Errorf("taken down: %v", got)
@@ -61,7 +61,7 @@ func TestAbort(t *testing.T) {
 			t.Errorf("the error is %v", err)
 		}
 		if took := time.Since(aborted); took > 5*time.Second {
-			t.Errorf("it took %s to abort", took)
+			t.Errorf("aborting took %s", took)
 		}
 		for name, cluster := range f.clusters {
 			if cluster.lease.holder != "" {
@@ -89,7 +89,7 @@ func TestSecondRunIsKeptOut(t *testing.T) {
 			t.Errorf("the second run ended with %v", err)
 		}
 		if took := time.Since(began); took > leaseTTL {
-			t.Errorf("it took %s to say so", took)
+			t.Errorf("reporting the error took %s", took)
 		}
 		if err := <-done; err != nil {
 			t.Errorf("the first run ended with %v", account(err))
@@ -110,7 +110,7 @@ func TestDeadHolderIsWaitedOut(t *testing.T) {
 			}
 		}
 		if err := first.execute(); err == nil {
-			t.Fatal("it should have died")
+			t.Fatal("the run should have been killed")
 		}
 		second := f.prepare(two, "second")
 		began, locked := time.Now(), time.Duration(0)
@@ -126,10 +126,10 @@ func TestDeadHolderIsWaitedOut(t *testing.T) {
 			return e.Type == rollout.EventNote && strings.Contains(e.Message, "first")
 		})
 		if !told {
-			t.Errorf("it did not say what it waits for")
+			t.Errorf("the wait reason was not reported")
 		}
 		if locked < leaseTTL || locked > 2*leaseTTL+10*time.Second {
-			t.Errorf("it began %s after the other run had died", locked)
+			t.Errorf("the run started %s after the other run was killed", locked)
 		}
 		f.settled(two)
 	})
@@ -172,7 +172,7 @@ func TestOneLeaseIsTakenBack(t *testing.T) {
 					f.clusters["north"].lease = by
 				}
 				if e.Type == rollout.EventStepDone && e.Step == "north/partition/bank-2" && f.clusters["north"].lease.holder != "update" {
-					t.Errorf("the Lease that %q had is %+v", by.holder, f.clusters["north"].lease)
+					t.Errorf("the Lease previously held by %q is %+v", by.holder, f.clusters["north"].lease)
 				}
 			}
 			if err := c.execute(); err != nil {

@@ -50,14 +50,14 @@ func TestMembersGoBesideOtherChanges(t *testing.T) {
 		}
 	}
 	scenarios(t, map[string]func(*fleet){
-		"etcd moves":             changes(fiveMembers(), fiveMembers().with(1, 2, 2), 1),
-		"etcd is updated":        changes(fiveMembers(), threeMembers().at(etcdTwo), 2),
-		"etcd grows and updates": changes(lenient(threeMembers()), lenient(fiveMembers()).at(etcdTwo), 0),
-		"etcd gets a region":     changes(threeMembers(), threeMembers().and(addSouth), 0),
-		"static etcd grows":      changes(wantEtcd(etcdOne), lenient(fiveMembers()), 0),
-		"static etcd shrinks":    changes(inFive(etcdOne), threeMembers(), 2),
-		"cockroachdb moves":      changes(fiveNodes(), fiveNodes().with(1, 2, 2), 1),
-		"cockroachdb is updated": changes(sevenNodes(), fiveNodes().at(imageTwo), 2),
+		"etcd member moves":          changes(fiveMembers(), fiveMembers().with(1, 2, 2), 1),
+		"etcd is updated":            changes(fiveMembers(), threeMembers().at(etcdTwo), 2),
+		"etcd scales up and updates": changes(lenient(threeMembers()), lenient(fiveMembers()).at(etcdTwo), 0),
+		"etcd gains a region":        changes(threeMembers(), threeMembers().and(addSouth), 0),
+		"static etcd scales up":      changes(wantEtcd(etcdOne), lenient(fiveMembers()), 0),
+		"static etcd scales down":    changes(inFive(etcdOne), threeMembers(), 2),
+		"cockroachdb node moves":     changes(fiveNodes(), fiveNodes().with(1, 2, 2), 1),
+		"cockroachdb is updated":     changes(sevenNodes(), fiveNodes().at(imageTwo), 2),
 	})
 }
 
@@ -86,7 +86,7 @@ func TestSoakBetweenRemovals(t *testing.T) {
 		steps := f.prepare(threeMembers(), "again").plan.Steps
 		removes := slices.IndexFunc(steps, func(s planner.Step) bool { return s.Kind == planner.KindRemove })
 		if removes < 1 || !steps[removes-1].Traits().Soaks {
-			t.Errorf("it goes on with %v", steps)
+			t.Errorf("the run continues with %v", steps)
 		}
 	})
 }
@@ -99,7 +99,7 @@ func TestLeaderLeaves(t *testing.T) {
 			f.do(func() { f.etcd().lead(id) })
 			f.mustApply(threeMembers(), "fewer")
 			if f.regrouped(threeMembers(), 2); f.handedOver() != 1 {
-				f.t.Errorf("leadership was moved %d times", f.handedOver())
+				f.t.Errorf("leadership was transferred %d times", f.handedOver())
 			}
 		}
 	}
@@ -109,13 +109,13 @@ func TestLeaderLeaves(t *testing.T) {
 // A removal gives up when nothing moves any more, and not because it is slow.
 func TestDecommissionTakesItsTime(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){
-		"for hours": func(f *fleet) {
+		"takes hours": func(f *fleet) {
 			f.mustApply(sevenNodes(), "install")
 			f.do(func() { f.cockroachDB().moving = 2 * time.Hour })
 			began := f.now()
 			f.mustApply(fiveNodes(), "fewer")
 			if f.regrouped(fiveNodes(), 2); f.since(began) < 2*time.Hour {
-				f.t.Errorf("it took only %s", f.since(began))
+				f.t.Errorf("the decommission took only %s", f.since(began))
 			}
 		},
 		"stalled": func(f *fleet) {
@@ -124,7 +124,7 @@ func TestDecommissionTakesItsTime(t *testing.T) {
 			began := f.now()
 			stopped(f.t.(*testing.T), f.apply(fiveNodes(), "fewer"), "east/bank-2")
 			if pods, _, _, _ := f.left(); pods != 7+3 || f.since(began) > 10*time.Minute {
-				f.t.Errorf("after %s, %d pods and sets are left", f.since(began), pods)
+				f.t.Errorf("after %s, %d pods and StatefulSets remain", f.since(began), pods)
 			}
 			f.do(func() { f.cockroachDB().stalled = false })
 			f.mustApply(fiveNodes(), "again")
@@ -146,12 +146,12 @@ func TestChangesOfMembersAreTakenBack(t *testing.T) {
 	}
 	follows := func(e *entry) bool { return e.learner && e.reported }
 	scenarios(t, map[string]func(*fleet){
-		"nodes that are leaving":  back(sevenNodes(), fiveNodes(), isLeaving, 0),
-		"nodes that are gone":     back(sevenNodes(), fiveNodes(), isGone, 2),
-		"a member that is gone":   back(fiveMembers(), threeMembers(), isGone, 1),
-		"a member that has moved": back(fiveMembers(), fiveMembers().with(1, 2, 2), isGone, 2),
-		"a learner without a pod": back(threeMembers(), fiveMembers(), isLearner, 0),
-		"a learner that follows":  back(threeMembers(), fiveMembers(), follows, 1),
+		"decommissioning nodes":        back(sevenNodes(), fiveNodes(), isLeaving, 0),
+		"decommissioned nodes":         back(sevenNodes(), fiveNodes(), isGone, 2),
+		"removed member":               back(fiveMembers(), threeMembers(), isGone, 1),
+		"moved member":                 back(fiveMembers(), fiveMembers().with(1, 2, 2), isGone, 2),
+		"a learner without a pod":      back(threeMembers(), fiveMembers(), isLearner, 0),
+		"a learner that has caught up": back(threeMembers(), fiveMembers(), follows, 1),
 	})
 }
 
@@ -167,19 +167,19 @@ func TestChangesOfMembersThatAreRefused(t *testing.T) {
 	scenarios(t, map[string]func(*fleet){
 		"etcd during an update":        unfinished(fiveMembers(), threeMembers(), etcdTwo),
 		"cockroachdb during an update": unfinished(sevenNodes(), fiveNodes(), imageTwo),
-		"a member that the promise needs": func(f *fleet) {
+		"a member that the survival goal requires": func(f *fleet) {
 			f.mustApply(fiveMembers(), "install")
 			f.isRefused(f.prepare(fiveMembers().and(func(t *regions.Topology) {
 				t.Spec.Regions[1].Clusters[0].Replicas = 1 // west would have half of the votes
 			}), "fewer"), "breaks-promise")
 		},
-		"an update that three members cannot afford": func(f *fleet) {
+		"an update that three members cannot tolerate": func(f *fleet) {
 			f.mustApply(wantEtcd(etcdOne), "install")
 			f.isRefused(f.prepare(fiveMembers(), "at once"), "breaks-promise")
 			f.mustApply(threeMembers(), "as the refusal says")
 			f.mustApply(fiveMembers(), "more")
 		},
-		"without room": func(f *fleet) {
+		"insufficient capacity": func(f *fleet) {
 			f.mustApply(sevenNodes(), "install")
 			f.do(func() { f.cockroachDB().filled = 0.8 })
 			f.isRefused(f.prepare(fiveNodes(), "fewer"), "no-room")
@@ -229,7 +229,7 @@ func TestLeaveClaims(t *testing.T) {
 			f.must(f.leavingClaims(few, "said"))
 			f.regrouped(few, 2)
 			if kept := f.clusters["east"].state().Kept; len(kept) != 1 || !kept[0].Left {
-				f.t.Errorf("east keeps %+v", kept)
+				f.t.Errorf("east retains %+v", kept)
 			}
 			f.isRefused(f.prepare(many, "more"), "claim-left")
 			f.do(func() { f.clusters["east"].deleteClaim(bankIn("east", few.replicas["east"]), reclaimDelete) })

@@ -43,7 +43,7 @@ func TestAnUpdateWaitsForANode(t *testing.T) {
 			awaited = strings.Join(c.plan.AwaitedNodes(step, []regions.ClusterState{f.clusters["east"].state()}), "")
 		})
 		if awaited == "" || !slices.ContainsFunc(c.plan.Notes, func(note string) bool { return strings.Contains(note, awaited) }) {
-			t.Errorf("the plan does not say that it waits for %q: %q", awaited, c.plan.Notes)
+			t.Errorf("the plan does not note the wait for %q: %q", awaited, c.plan.Notes)
 		}
 		waited := false
 		c.on = func(e rollout.Event) {
@@ -52,7 +52,7 @@ func TestAnUpdateWaitsForANode(t *testing.T) {
 				f.clock.Go(func() {
 					f.clock.Wait(c.ctx, nil, 2*time.Minute)
 					if slices.Contains(f.tookDown(), homeless()) {
-						t.Error("it was taken down before there was a node")
+						t.Error("the replica was taken down before a node was available")
 					}
 					f.cordonZone(homeless(), false)
 				})
@@ -73,11 +73,11 @@ func TestAnUpdateGivesUpWithoutANode(t *testing.T) {
 		installed(f)
 		f.cordonZone(homeless(), true)
 		if err := f.apply(want(imageTwo), "update"); err == nil || slices.Contains(f.tookDown(), homeless()) {
-			t.Errorf("it ended with %v, after it took down %v", err, f.tookDown())
+			t.Errorf("the run ended with %v after taking down %v", err, f.tookDown())
 		}
 		f.do(func() {
 			if down := f.clusters["east"].down(); len(down) > 0 {
-				t.Errorf("these are down: %v", down)
+				t.Errorf("replicas down: %v", down)
 			}
 		})
 	})
@@ -133,7 +133,7 @@ func TestDrillsNeedNodes(t *testing.T) {
 				What: "it", Fault: fault, Replicas: []regions.ReplicaID{homeless()}, Hold: time.Minute,
 			})
 			if got := lacksNode(plan); got != refused {
-				t.Errorf("%s: refused for want of a node: %t, %v", fault, got, plan.Refusals)
+				t.Errorf("%s: refused for lack of a node: %t, %v", fault, got, plan.Refusals)
 			}
 		}
 		if c := f.failover(w, "failover"); !lacksNode(c.plan) {

@@ -34,7 +34,7 @@ func (f *fleet) refusedWith(what string, plan *planner.Plan, want ...string) {
 		codes = append(codes, r.Code)
 	}
 	if !slices.Equal(slices.Compact(slices.Sorted(slices.Values(codes))), want) {
-		f.t.Errorf("%s: want %v, refused are %+v", what, want, plan.Refusals)
+		f.t.Errorf("%s: want %v, got refusals %+v", what, want, plan.Refusals)
 	}
 }
 
@@ -139,19 +139,19 @@ func TestCertificatesOfOthersAreJudged(t *testing.T) {
 			base               string
 			client, peer, want []string
 		}{
-			"all names":                     {"secure", client, peer, nil},
-			"clients without the new name":  {"secure", []string{formerNames, "127.0.0.1"}, peer, names},
-			"clients without loopback":      {"secure", client[:2], peer, names},
-			"peers without the new name":    {"anywhere", client, peer[:1], names},
-			"peers without the former name": {"secure", client, peer[1:], names},
-			"peers by a wildcard":           {"secure", client, client, names},
-			"a wildcard from any address":   {"anywhere", client, client, nil},
-			"another common name":           {"allowed", client, peer, names},
-			"no answer for peers":           {"secure", client, nil, []string{"certificate-unseen"}},
+			"all names":                       {"secure", client, peer, nil},
+			"clients without the new name":    {"secure", []string{formerNames, "127.0.0.1"}, peer, names},
+			"clients without loopback":        {"secure", client[:2], peer, names},
+			"peers without the new name":      {"anywhere", client, peer[:1], names},
+			"peers without the previous name": {"secure", client, peer[1:], names},
+			"peers by a wildcard":             {"secure", client, client, names},
+			"a wildcard from any address":     {"anywhere", client, client, nil},
+			"another common name":             {"allowed", client, peer, names},
+			"peer port unreachable":           {"secure", client, nil, []string{"certificate-unseen"}},
 		} {
 			f.refusedWith(name, f.showing(c.client, c.peer).plans(from.spreadTo(1, 1, 1).ofBase(c.base)).plan, c.want...)
 		}
-		f.refusedWith("without them", f.prepare(from.renamed().withTLS(""), "none").plan, "security-changed")
+		f.refusedWith("without certificates", f.prepare(from.renamed().withTLS(""), "none").plan, "security-changed")
 	})
 }
 

@@ -33,7 +33,7 @@ func TestWaitsEndWhenTheyAreOver(t *testing.T) {
 		}
 		f.settled(two)
 		if late <= 0 || late > 2*time.Second {
-			t.Errorf("the soak was over %s after its time", late)
+			t.Errorf("the soak finished %s late", late)
 		}
 	})
 }

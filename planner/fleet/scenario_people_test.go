@@ -43,9 +43,9 @@ func TestPeopleKeepARunWaiting(t *testing.T) {
 					}
 				})
 			case e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-1" && !resumed:
-				t.Error("a paused run went on")
+				t.Error("a paused run continued")
 			case e.Type == rollout.EventStepDone && e.Cluster == "north" && e.Kind == "partition" && !approved:
-				t.Error("a region was updated that nobody approved")
+				t.Error("a region was updated without approval")
 			}
 		}
 		if err := c.execute(); err != nil {
@@ -78,7 +78,7 @@ func TestApprovalOfOneRegion(t *testing.T) {
 			t.Fatal(account(err))
 		}
 		if waited != "east" {
-			t.Errorf("it waited for an approval in %q", waited)
+			t.Errorf("the run waited for approval in %q", waited)
 		}
 	})
 }
@@ -131,7 +131,7 @@ func TestNothingKeepsReplicasAway(t *testing.T) {
 		drill.on = waits
 		f.must(drill)
 		if left := len(f.clusters["east"].pods); left != w.replicas["east"] {
-			t.Errorf("%d replicas are back", left)
+			t.Errorf("%d replicas were restored", left)
 		}
 	})
 }

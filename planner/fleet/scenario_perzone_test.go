@@ -126,7 +126,7 @@ func TestPerZoneRelease(t *testing.T) {
 			f.zonesReleased(!takeBack, "east", "west")
 		}
 		if plan := f.prepare(one, "same").plan; !plan.Empty() {
-			t.Errorf("the plan fights a release: %v", plan.Steps)
+			t.Errorf("the plan undoes the release: %v", plan.Steps)
 		}
 		if got := f.tookDown(); len(got) > 0 {
 			t.Errorf("taken down by a release: %v", got)
@@ -153,12 +153,12 @@ func (f *fleet) zonesReleased(want bool, clusters ...string) {
 			}
 			sets++
 			if recorded := slices.Contains(c.record.Database.Released, pool); recorded != want || (s.spec.partition == 0) != want {
-				f.t.Errorf("%s/%s: released %t on record, partition %d of %d; want released %t", name, pool, recorded, s.spec.partition,
-					s.spec.replicas, want)
+				f.t.Errorf("%s/%s: recorded as released %t, partition %d of %d; want released %t", name, pool, recorded,
+					s.spec.partition, s.spec.replicas, want)
 			}
 		}
 		if sets < 2 {
-			f.t.Errorf("%s has %d sets with replicas: too few to show anything", name, sets)
+			f.t.Errorf("%s has %d StatefulSets with replicas: too few for this test", name, sets)
 		}
 	}
 }

@@ -30,71 +30,71 @@ func stalledOnTheWay(f *fleet, w way) {
 func TestPlacement(t *testing.T) {
 	w := wayOf(adoptedNodes(3), 2, 2, 1)
 	scenarios(t, map[string]func(*fleet){
-		"for hours": func(f *fleet) {
+		"takes hours": func(f *fleet) {
 			f.must(f.prepare(w.from, "adopted"))
 			f.do(func() { f.cockroachDB().moving = time.Hour })
 			c := f.prepare(w.to, "spread")
 			c.fault = func(string, int) fault {
 				if f.cockroachDB().placed < time.Hour && f.anyMember(isLeaving)() {
-					f.violation("a node leaves before the ranges are spread")
+					f.violation("a node is decommissioned before the ranges are rebalanced")
 				}
 				return fine
 			}
 			f.must(c)
 			f.spreadOut(w.from, w.to)
 		},
-		"stalled, and nobody has to leave": func(f *fleet) {
+		"stalled, with no node to decommission": func(f *fleet) {
 			w := wayOf(adoptedNodes(3), 3, 3, 3)
 			stalledOnTheWay(f, w)
 			f.do(func() { f.cockroachDB().stalled = false })
 			c := f.prepare(w.to, "again")
 			if stepAt(c.plan, places) < 0 || c.plan.Promise.AtRest.Survives[regions.FailureRegion] {
-				f.t.Errorf("the plan counts with %s, and has the steps %v", c.plan.Promise.AtRest, c.plan.Steps)
+				f.t.Errorf("the plan assumes %s, and has the steps %v", c.plan.Promise.AtRest, c.plan.Steps)
 			}
 			f.must(c)
 			f.spreadOut(w.from, w.to)
 		},
-		"an update waits for it, and promises as much as ever": func(f *fleet) {
+		"an update waits for rebalancing and keeps the survival goal": func(f *fleet) {
 			w := wayOf(adoptedNodes(3), 3, 3, 3)
 			stalledOnTheWay(f, w)
 			w.to.image = imageTwo
 			plan := f.prepare(w.to, "update").plan
 			if at := stepAt(plan, places); at < 0 || at > stepAt(plan, planner.Step.Disruptive) || len(plan.Refusals) > 0 ||
 				len(regions.Placed(plan.Promise.Replication)) != len(plan.Promise.Replication) {
-				f.t.Errorf("steps %v, refusals %v, promise %+v", plan.Steps, plan.Refusals, plan.Promise)
+				f.t.Errorf("steps %v, refusals %v, survival goal %+v", plan.Steps, plan.Refusals, plan.Promise)
 			}
 		},
-		"no region is emptied meanwhile": func(f *fleet) {
+		"no region is evacuated meanwhile": func(f *fleet) {
 			w := wayOf(adoptedNodes(3), 3, 3, 3)
 			stalledOnTheWay(f, w)
 			in := f.input(w.to, "evacuate")
 			unplaced := planner.BuildEvacuate(in, planner.Evacuation{Region: "r-east"})
 			in.Placing = &regions.Placing{}
 			if placed := planner.BuildEvacuate(in, planner.Evacuation{Region: "r-east"}); len(unplaced.Refusals) <= len(placed.Refusals) {
-				f.t.Errorf("refusals before the ranges are spread: %v, and after: %v", unplaced.Refusals, placed.Refusals)
+				f.t.Errorf("refusals before rebalancing: %v, and after: %v", unplaced.Refusals, placed.Refusals)
 			}
 		},
-		"with three voters, after those that leave": func(f *fleet) {
+		"with three voters, after the decommission": func(f *fleet) {
 			to := w.from.spreadTo(1, 1, 1).owning(func(o *own) { o.survive = "failure: region, voters: 3, whileUpdating: none" })
 			f.must(f.prepare(w.from, "adopted"))
 			c := f.prepare(to, "spread")
 			if stepAt(c.plan, places) < stepAt(c.plan, func(s planner.Step) bool { return s.Kind == planner.KindRemove }) {
-				f.t.Errorf("the database's own ranges have five voters while five nodes are there: %v", c.plan.Steps)
+				f.t.Errorf("system ranges have five voters while five nodes exist: %v", c.plan.Steps)
 			}
 			f.must(c)
 			f.spreadOut(w.from, to)
 		},
-		"what the database says decides": func(f *fleet) {
+		"the database's report takes precedence": func(f *fleet) {
 			f.must(f.prepare(w.from, "adopted"))
 			f.must(f.prepare(w.to, "spread"))
 			in := f.input(w.to, "look")
 			in.Placing = &regions.Placing{Unknown: true}
 			if plan := planner.Build(in); stepAt(plan, places) < 0 || plan.Promise.AtRest.Survives[regions.FailureRegion] {
-				f.t.Errorf("without an answer: %v, %s", plan.Steps, plan.Promise.AtRest)
+				f.t.Errorf("without a query result: %v, %s", plan.Steps, plan.Promise.AtRest)
 			}
 			in.Replication = append(in.Replication, regions.Replication{Of: "DATABASE home", Voters: 5, OneRegion: true})
 			if plan := planner.Build(in); stepAt(plan, places) >= 0 || !strings.Contains(strings.Join(plan.Notes, " "), "DATABASE home") {
-				f.t.Errorf("with data that is pinned: %v, %v", plan.Steps, plan.Notes)
+				f.t.Errorf("with pinned data: %v, %v", plan.Steps, plan.Notes)
 			}
 		},
 	})
@@ -117,15 +117,15 @@ func TestOwnCertificates(t *testing.T) {
 			shown, file, lacks string
 			reloads            bool
 		}{
-			"as installed":         {shown: old, file: old, lacks: "bank-0.east.bank.example.com, join-0.bank.example.com"},
-			"renewed":              {shown: old, file: renewed, reloads: true},
-			"read already":         {shown: renewed, file: renewed},
-			"only its file seen":   {file: renewed, reloads: true},
-			"not seen":             {},
-			"without seeds":        {shown: old, file: issue(ca, local, clients, zone), lacks: "join-4.bank.example.com"},
-			"without the old name": {file: issue(ca, seeds, zone), lacks: "bank-0.peers.bank.svc.cluster.local"},
-			"without the clients'": {shown: old, file: issue(ca, local, seeds, zone), lacks: clients},
-			"of another authority": {shown: old, file: issue(other, local, clients, seeds, zone), lacks: "no chain to a trusted CA"},
+			"as installed":              {shown: old, file: old, lacks: "bank-0.east.bank.example.com, join-0.bank.example.com"},
+			"renewed":                   {shown: old, file: renewed, reloads: true},
+			"already loaded":            {shown: renewed, file: renewed},
+			"only the file is readable": {file: renewed, reloads: true},
+			"not observed":              {},
+			"without seeds":             {shown: old, file: issue(ca, local, clients, zone), lacks: "join-4.bank.example.com"},
+			"without the old name":      {file: issue(ca, seeds, zone), lacks: "bank-0.peers.bank.svc.cluster.local"},
+			"without the client name":   {shown: old, file: issue(ca, local, seeds, zone), lacks: clients},
+			"signed by another CA":      {shown: old, file: issue(other, local, clients, seeds, zone), lacks: "no chain to a trusted CA"},
 		} {
 			in.OwnSecrets.Certificates = map[regions.ReplicaID]planner.OwnCertificate{
 				{Cluster: "east", Pool: "bank"}: {Shown: c.shown, File: c.file, Trusted: string(ca.Certificate())},

@@ -128,7 +128,7 @@ func (f *fleet) updateBesideAnEdit(i int, cluster string, e templateEdit) {
 		return strings.HasPrefix(c.Path, "spec.template."+e.field) && strings.Contains(c.By, "kubectl-edit")
 	})
 	if !named || found.Cluster != cluster {
-		f.t.Errorf("%s edited in %s: the error says %+v", e.field, cluster, found)
+		f.t.Errorf("%s edited in %s: the error reports %+v", e.field, cluster, found)
 	}
 }
 
@@ -169,7 +169,7 @@ func TestAnOutageIsToldOnce(t *testing.T) {
 			t.Fatal(account(err))
 		}
 		if told != 1 {
-			t.Errorf("told %d times", told)
+			t.Errorf("reported %d times", told)
 		}
 	})
 }

@@ -135,7 +135,7 @@ func TestQuotaIsCheckedBeforeTheFirstIrreversibleStep(t *testing.T) {
 			f.must(f.replace(five, east, "fits"))
 			f.regrouped(five, 1)
 		}),
-		"a lost volume needs no room": installed(five, func(f *fleet) {
+		"a lost volume needs no quota": installed(five, func(f *fleet) {
 			limit(f, 2*gib, 2)
 			f.losesVolume(east)
 			f.must(f.replace(five, east, "fits"))

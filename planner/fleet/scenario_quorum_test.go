@@ -58,11 +58,11 @@ func TestMissingReplicasStartTogetherWithoutAQuorum(t *testing.T) {
 						want = w.replicas["east"] + w.replicas["west"]
 					}
 					if n := together(c.plan); n != 2 && !refused || n > 0 && refused {
-						t.Errorf("refused %t: %d steps start many at once", refused, n)
+						t.Errorf("refused %t: %d steps start several replicas at once", refused, n)
 					}
 					f.must(c)
 					if *grows != want {
-						t.Errorf("refused %t: replicas were asked for in %d writes, not in %d", refused, *grows, want)
+						t.Errorf("refused %t: scaled up in %d writes, want %d", refused, *grows, want)
 					}
 					f.settled(w)
 				})
@@ -112,13 +112,13 @@ func TestDatabaseThatServesAgainIsAskedOnceMore(t *testing.T) {
 		scale(map[string]int{"east": 0, "west": 0})
 		c := f.prepare(w, "old")
 		if together(c.plan) == 0 {
-			t.Fatal("the plan starts nobody together")
+			t.Fatal("the plan does not start replicas together")
 		}
 		scale(map[string]int{"east": 1, "west": 3})
 		grows := c.grows()
 		f.must(c)
 		if *grows != w.replicas["east"]-1 {
-			t.Errorf("%d writes asked for %d replicas", *grows, w.replicas["east"]-1)
+			t.Errorf("%d writes requested %d replicas", *grows, w.replicas["east"]-1)
 		}
 		f.settled(w)
 	})
@@ -171,7 +171,7 @@ func TestEmptyClusterIsFilled(t *testing.T) {
 				began := f.now()
 				f.mustApply(w, "again")
 				if took := f.since(began); took > w.topology(t).Spec.Rollout.TimeoutDuration() {
-					t.Errorf("it took %s", took)
+					t.Errorf("the run took %s", took)
 				}
 				f.settled(w)
 			})

@@ -30,7 +30,7 @@ func (f *fleet) holds(size string) (written bool) {
 func fullEtcd(f *fleet) {
 	f.mustApply(quotaOf("64Mi"), "install")
 	if f.holds("64Mi") {
-		f.t.Fatal("it is not full")
+		f.t.Fatal("the database is not full")
 	}
 }
 
@@ -40,7 +40,7 @@ func (f *fleet) writesAgain(w wanted) {
 	f.settled(w)
 	f.do(func() {
 		if space := f.etcd().space; !(etcdLimits{f.etcd()}).takesWrite() || space.disarmed != 1 {
-			f.t.Errorf("alarms %v after %d commands that disarm", space.alarms, space.disarmed)
+			f.t.Errorf("alarms %v after %d disarm commands", space.alarms, space.disarmed)
 		}
 	})
 }
@@ -54,7 +54,7 @@ func quotaKinds() []kind {
 // The alarm does not hold back the update that raises the quota, whether it was raised before the plan or during the run.
 func TestQuotaIsRaised(t *testing.T) {
 	t.Parallel()
-	for name, at := range map[string]string{"full before": "", "full meanwhile": "east/partition/bank-0"} {
+	for name, at := range map[string]string{"full before the run": "", "full during the run": "east/partition/bank-0"} {
 		t.Run(name, func(t *testing.T) {
 			everywhere(t, func(f *fleet) {
 				f.mustApply(quotaOf("64Mi"), "install")
@@ -90,7 +90,7 @@ func TestQuotaRunEndsBeforeDisarming(t *testing.T) {
 			}
 		}
 		if err := c.execute(); err == nil || f.holds("64Mi") {
-			t.Fatalf("it ended with %v, or the alarm is gone", err)
+			t.Fatalf("the run ended with %v, or the alarm was cleared", err)
 		}
 		f.mustApply(raised, "again")
 		f.writesAgain(raised)
@@ -111,7 +111,7 @@ func TestQuotaWithLargerVolumes(t *testing.T) {
 		both.edit = func(t *regions.Topology) { t.Spec.DataQuota, t.Spec.Storage.Size = "2Gi", "5Gi" }
 		c := f.prepare(both, "both")
 		if !c.plan.Resizes("north") {
-			t.Fatalf("no volume grows: %v", c.plan.Refusals)
+			t.Fatalf("no volume is expanded: %v", c.plan.Refusals)
 		}
 		f.must(c)
 		f.writesAgain(both)
@@ -127,9 +127,9 @@ func TestQuotaExcusesNothingElse(t *testing.T) {
 		trouble func(*etcd)
 		says    string
 	}{
-		"another alarm":  {quotaOf("128Mi"), func(d *etcd) { d.space.alarms = append(d.space.alarms, "CORRUPT") }, "CORRUPT"},
-		"a member alone": {quotaOf("128Mi"), func(d *etcd) { d.isolate(north) }, "bank-0.north"},
-		"another update": {quotaOf("64Mi").at(etcdTwo), func(*etcd) {}, "spec.dataQuota"},
+		"another alarm":      {quotaOf("128Mi"), func(d *etcd) { d.space.alarms = append(d.space.alarms, "CORRUPT") }, "CORRUPT"},
+		"an isolated member": {quotaOf("128Mi"), func(d *etcd) { d.isolate(north) }, "bank-0.north"},
+		"another update":     {quotaOf("64Mi").at(etcdTwo), func(*etcd) {}, "spec.dataQuota"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, defaults(), func(f *fleet) {
@@ -137,7 +137,7 @@ func TestQuotaExcusesNothingElse(t *testing.T) {
 				f.do(func() { tt.trouble(f.etcd()) })
 				stopped(t, f.apply(tt.wanted, "update"), tt.says)
 				if got := f.tookDown(); len(got) > 0 || f.holds("64Mi") {
-					t.Errorf("taken down: %v; or the alarm is gone", got)
+					t.Errorf("taken down: %v; or the alarm was cleared", got)
 				}
 			})
 		})
@@ -151,7 +151,7 @@ func TestRoomMadeByHand(t *testing.T) {
 		simulate(t, defaults(), func(f *fleet) {
 			fullEtcd(f)
 			if f.holds("60Mi"); !f.prepare(quotaOf("64Mi"), "too little").plan.Empty() {
-				t.Error("there is something to do without room")
+				t.Error("the plan is not empty although too little space was freed")
 			}
 			f.holds("20Mi")
 			f.mustApply(quotaOf("64Mi").at(image), "disarm")
@@ -169,7 +169,7 @@ func TestDisarmingLooksAgain(t *testing.T) {
 		says     string
 		disarmed int
 	}{
-		"no room":                          {func(s *etcdSpace) { s.data = regions.Bytes("63Mi") }, "63Mi", 0},
+		"no free space":                    {func(s *etcdSpace) { s.data = regions.Bytes("63Mi") }, "63Mi", 0},
 		"another alarm":                    {corrupt, "CORRUPT", 0},
 		"another alarm at the last moment": {func(s *etcdSpace) { s.onDisarm = func() { corrupt(s) } }, "CORRUPT", 1},
 	} {
@@ -217,7 +217,7 @@ func TestQuotaWhileAClusterIsSilent(t *testing.T) {
 		c := f.prepare(raised, "raise")
 		f.must(c)
 		if !slices.ContainsFunc(c.plan.Held, func(h planner.Held) bool { return h.Step == "disarm" }) || len(f.tookDown()) == 0 {
-			t.Errorf("put off: %v; taken down: %v", c.plan.Held, f.tookDown())
+			t.Errorf("deferred: %v; taken down: %v", c.plan.Held, f.tookDown())
 		}
 		f.returns("north", raised)
 		f.writesAgain(raised)

@@ -71,7 +71,7 @@ func (f *fleet) known() {
 	}
 	for name, c := range f.clusters {
 		if !maps.Equal(c.record.Clusters, uids) {
-			f.t.Errorf("%s has on record: %v, and they are %v", name, c.record.Clusters, uids)
+			f.t.Errorf("%s records %v, want %v", name, c.record.Clusters, uids)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestRebuilt(t *testing.T) {
 		f.known()
 		time.Sleep(time.Minute)
 		if again := f.says(w, "once more", "east").plan; !again.Empty() {
-			t.Errorf("the same command again: %v, refused with %v", again.Steps, again.Refusals)
+			t.Errorf("re-run: %v, refused with %v", again.Steps, again.Refusals)
 		}
 		f.rebuild("east", "third") // which takes another word
 		if got := refusedWith(f.prepare(w, "unsaid")); !slices.Equal(got, []string{"wrong-cluster"}) {
@@ -127,7 +127,7 @@ func TestRebuiltAfterACrash(t *testing.T) {
 				again := f.prepare(w, "again")
 				if says || len(f.clusters["west"].record.Rebuilt)+len(f.clusters["north"].record.Rebuilt) < 2 {
 					if got := refusedWith(again); !says && !slices.Equal(got, []string{"wrong-cluster"}) {
-						t.Errorf("killed at write %d, before most had it on record: refused with %v", at, got)
+						t.Errorf("killed at write %d, before a majority recorded the rebuild: refused with %v", at, got)
 					}
 					again = f.says(w, "said again", "east")
 				}
@@ -151,7 +151,7 @@ func TestRebuiltWhileOthersWereSilent(t *testing.T) {
 		f.do(func() { f.clusters["north"].record = former })
 		c := f.prepare(w, "mends")
 		if len(c.plan.Steps) != 1 || c.plan.Steps[0].ID != "north/apply" {
-			t.Errorf("the next plan does: %v", c.plan.Steps)
+			t.Errorf("the next plan has steps: %v", c.plan.Steps)
 		}
 		f.must(c)
 		f.known()
@@ -188,10 +188,10 @@ func TestRebuiltAfterAnEvacuation(t *testing.T) {
 		f.must(f.evacuate(w, "r-east", "evacuate"))
 		f.rebuild("east", "second")
 		if meanwhile := f.prepare(w, "meanwhile").plan; !meanwhile.Empty() {
-			t.Errorf("an apply would do something: %v, refused with %v", meanwhile.Steps, meanwhile.Refusals)
+			t.Errorf("the apply plan is not empty: %v, refused with %v", meanwhile.Steps, meanwhile.Refusals)
 		}
 		if got := refusedWith(f.says(w, "too early", "east")); !slices.Equal(got, []string{"not-rebuilt"}) {
-			t.Errorf("an apply that is told of it is refused with %v", got)
+			t.Errorf("an apply with --rebuilt is refused with %v", got)
 		}
 		if got := refusedWith(f.restore(w, "r-east", "unsaid")); !slices.Equal(got, []string{"wrong-cluster"}) {
 			t.Errorf("refused with %v", got)
@@ -218,7 +218,7 @@ func TestRebuiltWithFewerReplicas(t *testing.T) {
 			}
 		}
 		if err := c.execute(); err == nil {
-			t.Fatal("it was not stopped")
+			t.Fatal("the run was not stopped")
 		}
 		w.replicas = map[string]int{"east": 2, "west": 3, "north": 3}
 		// its data has copies elsewhere by now
@@ -226,7 +226,7 @@ func TestRebuiltWithFewerReplicas(t *testing.T) {
 		f.mustApply(w, "fewer")
 		f.settled(w)
 		if left := f.clusters["east"].record.Returning; len(left) > 0 {
-			t.Errorf("still on record as those that come back: %v", left)
+			t.Errorf("still recorded as replicas to restore: %v", left)
 		}
 	})
 }
@@ -244,7 +244,7 @@ func TestDestroyRebuilt(t *testing.T) {
 		in.Rebuilt = map[string]string{"east": ""}
 		f.must(f.command(in, planner.BuildDestroy(in, true), "destroy"))
 		if pods, claims, records, objects := f.left(); pods+claims+records+len(objects) > 0 {
-			t.Errorf("%d pods, %d claims, %d records and %v are left", pods, claims, records, objects)
+			t.Errorf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
 		}
 	})
 }
@@ -288,6 +288,6 @@ func TestRehearsalOfARebuiltCluster(t *testing.T) {
 	run(again, former, planner.Build(former))
 	run(again, again.Observe(in), saved.Plan)
 	if broken := again.Broken(); len(broken) > 0 {
-		t.Errorf("the saved plan broke rules: %q", broken)
+		t.Errorf("the saved plan violated invariants: %q", broken)
 	}
 }

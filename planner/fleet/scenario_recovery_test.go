@@ -147,8 +147,8 @@ func TestCorruptAlarmWithoutIntactQuorum(t *testing.T) {
 		}
 	}
 	scenarios(t, map[string]func(*fleet){
-		"unidentified member": isRefused(func(f *fleet) { f.do(func() { etcdAlarms{f.etcd()}.raiseCorrupt(0) }) }),
-		"another one is lost": isRefused(func(f *fleet) { f.losesVolume(bankIn("west", 0)); f.markCorrupt(id) }),
+		"unidentified member":    isRefused(func(f *fleet) { f.do(func() { etcdAlarms{f.etcd()}.raiseCorrupt(0) }) }),
+		"another member is lost": isRefused(func(f *fleet) { f.losesVolume(bankIn("west", 0)); f.markCorrupt(id) }),
 	})
 }
 

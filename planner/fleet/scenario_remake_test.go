@@ -52,7 +52,7 @@ func TestDisksGrowWithoutARegion(t *testing.T) {
 func TestRollbackLeavesDisksAlone(t *testing.T) {
 	t.Parallel()
 	w := fiveNodes()
-	for name, image := range map[string]string{"after a run that ended": imageTwo, "after one that failed": imageBad} {
+	for name, image := range map[string]string{"after a successful run": imageTwo, "after a failed run": imageBad} {
 		t.Run(name, func(t *testing.T) {
 			onDisks(t, whileMounted, w, func(f *fleet) {
 				both := w.at(image).sized("2Gi")
@@ -142,11 +142,11 @@ func TestASavedGrowthGoesOn(t *testing.T) {
 		grows growth
 		flags func(*planner.Input)
 	}{
-		"size":            {w.sized("2Gi"), whileMounted, func(*planner.Input) {}},
-		"size and image":  {w.sized("2Gi").at(imageTwo), whileMounted, func(*planner.Input) {}},
-		"size and more":   {sevenNodes().sized("2Gi"), whileMounted, func(*planner.Input) {}},
-		"restart-to-grow": {w.sized("2Gi"), whileDetached, restartToGrowFlag},
-		"new-disks":       {w.onClass("fast"), whileMounted, newDisksFlag},
+		"size":                   {w.sized("2Gi"), whileMounted, func(*planner.Input) {}},
+		"size and image":         {w.sized("2Gi").at(imageTwo), whileMounted, func(*planner.Input) {}},
+		"size and replica count": {sevenNodes().sized("2Gi"), whileMounted, func(*planner.Input) {}},
+		"restart-to-grow":        {w.sized("2Gi"), whileDetached, restartToGrowFlag},
+		"new-disks":              {w.onClass("fast"), whileMounted, newDisksFlag},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onDisks(t, test.grows, w, func(f *fleet) {
@@ -221,13 +221,13 @@ func (f *fleet) replacedOnce() {
 	defer f.mu.Unlock()
 	kept := map[regions.ReplicaID]int{}
 	for _, c := range f.clusters {
-		assert.Check(f.t, len(c.record.Moves) == 0, "%s has on record: %v", c.name, c.record.Moves)
+		assert.Check(f.t, len(c.record.Moves) == 0, "%s records membership changes: %v", c.name, c.record.Moves)
 		for _, disk := range c.keptDisks() {
 			kept[disk.Replica]++
 		}
 	}
 	for _, r := range f.topology.Replicas() {
-		assert.Check(f.t, kept[r.ID] == 1, "%d disks of %s are kept\n%s", kept[r.ID], r.ID, f.tail())
+		assert.Check(f.t, kept[r.ID] == 1, "%d volumes of %s are retained\n%s", kept[r.ID], r.ID, f.tail())
 	}
 }
 
@@ -235,7 +235,7 @@ func (f *fleet) replacedOnce() {
 func TestReplaceAllAndAReplicaThatIsDown(t *testing.T) {
 	t.Parallel()
 	w, fast := fiveNodes(), fiveNodes().onClass("fast")
-	t.Run("at first", func(t *testing.T) {
+	t.Run("before the run", func(t *testing.T) {
 		onDisks(t, whileMounted, w, func(f *fleet) {
 			f.must(f.newDisks(fast, "templates"))
 			f.spoils(bankIn("east", 0), func(v *volume) { v.damaged = true })

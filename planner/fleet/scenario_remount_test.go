@@ -78,10 +78,10 @@ func TestRestartToGrowAFullDisk(t *testing.T) {
 			from, to wanted
 			full     []regions.ReplicaID
 		}{
-			"one":       {w, w, []regions.ReplicaID{bankIn("east", 1)}},
-			"and image": {w, w.at(imageTwo), []regions.ReplicaID{bankIn("east", 0)}},
-			"most":      {w, w, []regions.ReplicaID{bankIn("east", 0), bankIn("east", 1), bankIn("north", 0)}},
-			"members":   {threeMembers(), threeMembers(), []regions.ReplicaID{bankIn("east", 0), bankIn("north", 0)}},
+			"one":                  {w, w, []regions.ReplicaID{bankIn("east", 1)}},
+			"with an image update": {w, w.at(imageTwo), []regions.ReplicaID{bankIn("east", 0)}},
+			"most":                 {w, w, []regions.ReplicaID{bankIn("east", 0), bankIn("east", 1), bankIn("north", 0)}},
+			"members":              {threeMembers(), threeMembers(), []regions.ReplicaID{bankIn("east", 0), bankIn("north", 0)}},
 		} {
 			t.Run(driver+"-"+name, func(t *testing.T) {
 				onDisks(t, grows, test.from, func(f *fleet) {

@@ -49,7 +49,7 @@ func (f *fleet) unrecorded() {
 	defer f.mu.Unlock()
 	for name, c := range f.clusters {
 		if c.record.Restart != nil {
-			f.t.Errorf("%s still has on record that %+v\n%s", name, c.record.Restart, f.tail())
+			f.t.Errorf("%s still records the restart %+v\n%s", name, c.record.Restart, f.tail())
 		}
 	}
 }
@@ -78,14 +78,14 @@ func TestRestart(t *testing.T) {
 							restarted++
 						}
 						if now[id] != revisions[id] {
-							t.Errorf("%s had revision %s, and has %s", id, revisions[id], now[id])
+							t.Errorf("%s changed from revision %s to %s", id, revisions[id], now[id])
 						}
 					}
 					if n := len(f.tookDown()) - down; n != restarted {
 						t.Errorf("%d restarts of %d replicas", n, restarted)
 					}
 					if name == "etcd" && scope != "west" && f.handedOver() == 0 {
-						t.Error("the leader was restarted as it led")
+						t.Error("the leader was restarted without a leadership transfer")
 					}
 					f.unrecorded()
 					f.settled(w)
@@ -102,7 +102,7 @@ func TestRestartOfWhatHasChanged(t *testing.T) {
 		late := f.restart(installed(f), "north/bank-0", "late")
 		f.do(func() { f.clusters["north"].sets["bank"].current = "another" })
 		if err := late.execute(); !errors.Is(err, rollout.ErrOutdated) || len(f.tookDown()) > 0 {
-			t.Errorf("it ends with %v, and took down %v", err, f.tookDown())
+			t.Errorf("the run ended with %v, and took down %v", err, f.tookDown())
 		}
 	})
 }
@@ -120,7 +120,7 @@ func TestStoppedRestarts(t *testing.T) {
 			}
 		}
 		if err := first.execute(); err == nil {
-			t.Fatal("it was not stopped")
+			t.Fatal("the run was not stopped")
 		}
 		other := f.restart(w, "west", "other").plan
 		if len(other.Refusals) != 1 || other.Refusals[0].Code != "restart-unfinished" {
@@ -162,7 +162,7 @@ func TestRestartWithoutARegion(t *testing.T) {
 		f.do(func() { f.silence("north", true) })
 		f.must(f.restart(w, "", "without"))
 		if again := f.restart(w, "", "still without").plan; len(again.Steps) > 0 || len(again.Refusals) > 0 {
-			t.Errorf("there is something to do without it: %v, %v", again.Steps, again.Refusals)
+			t.Errorf("steps remain without the region: %v, %v", again.Steps, again.Refusals)
 		}
 		f.do(func() { f.silence("north", false) })
 		time.Sleep(5 * time.Minute)
@@ -181,7 +181,7 @@ func TestRestartWhileEvacuated(t *testing.T) {
 		killed := f.restart(w, "", "killed")
 		killed.fault = crashPoint{"delete-pod", 2}.at(crashBefore)
 		if err := killed.execute(); !killed.dead {
-			t.Fatalf("it was not killed, and ends with %v", err)
+			t.Fatalf("the run was not killed, and ended with %v", err)
 		}
 		f.mustApply(w, "look")
 		f.must(f.evacuate(w, "r-north", "evacuate"))
@@ -210,7 +210,7 @@ func TestRestartAfterAnEvacuation(t *testing.T) {
 		killed := f.restart(w, "", "killed")
 		killed.fault = crashPoint{"delete-pod", 2}.at(crashBefore)
 		if err := killed.execute(); !killed.dead {
-			t.Fatalf("it was not killed, and ends with %v", err)
+			t.Fatalf("the run was not killed, and ended with %v", err)
 		}
 		f.mustApply(w, "look")
 		f.must(f.evacuate(w, "r-north", "evacuate"))
@@ -241,7 +241,7 @@ func (f *fleet) once(before map[regions.ReplicaID]string) {
 	after, _ := f.pods()
 	for id, uid := range before {
 		if after[id] == uid || times[id] != times[order[0]] {
-			f.t.Errorf("%s has the pod %s after %s, restarts %v\n%s", id, after[id], uid, fmt.Sprint(times), f.tail())
+			f.t.Errorf("%s has pod %s, previously %s, restarts %v\n%s", id, after[id], uid, fmt.Sprint(times), f.tail())
 		}
 	}
 	f.unrecorded()
@@ -277,7 +277,7 @@ func TestRestartOfReplicasThatHang(t *testing.T) {
 					}
 				}
 				if len(steps) != 9 || !slices.Equal(slices.Sorted(slices.Values(steps[:len(hang)])), slices.Sorted(slices.Values(hang))) {
-					t.Errorf("it restarts %v", steps)
+					t.Errorf("the plan restarts %v", steps)
 				}
 				f.must(c)
 				f.unrecorded()
@@ -297,13 +297,13 @@ func TestRestartOneAfterTheOther(t *testing.T) {
 		err := f.restart(w, "west/bank-1", "first").execute()
 		stopped, _ := errors.AsType[*rollout.Stopped](err)
 		if stopped == nil || !strings.Contains(stopped.Next, "`quorate restart west/bank-2`") {
-			t.Errorf("with another replica that hangs it ends with %v, next %+v", err, stopped)
+			t.Errorf("with another hung replica, the run ended with %v, next %+v", err, stopped)
 		}
 		f.must(f.restart(w, "west/bank-2", "second"))
 		after, _ := f.pods()
 		for id, uid := range before {
 			if hung := id.String() == "west/bank-1" || id.String() == "west/bank-2"; hung == (after[id] == uid) {
-				t.Errorf("%s had the pod %s, and has %s", id, uid, after[id])
+				t.Errorf("%s had pod %s, now %s", id, uid, after[id])
 			}
 		}
 		f.unrecorded()
@@ -321,11 +321,11 @@ func TestRestartInOrder(t *testing.T) {
 		before, _ := f.pods()
 		f.hang("west/bank-0", "west/bank-1")
 		if err := f.restart(w, "west/bank-1", "one").execute(); err == nil {
-			t.Error("it was restarted")
+			t.Error("the replica was restarted")
 		}
 		above := regions.ReplicaID{Cluster: "west", Pool: "bank", Ordinal: 1}
 		if now, _ := f.pods(); now[above] != before[above] {
-			t.Errorf("its pod is %q", now[above])
+			t.Errorf("the replica's pod is %q", now[above])
 		}
 		in, wish := f.input(w, "both"), named(t, "west")
 		wish.Instead = true

@@ -86,15 +86,15 @@ func TestRollbackAfterABadImage(t *testing.T) {
 		more := bad
 		more.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
 		if plan := f.prepare(more, "scale").plan; !refused(plan, "taken-back") {
-			t.Errorf("with more replicas the same image may run again: %v", plan.Refusals)
+			t.Errorf("the rolled-back image is accepted with more replicas: %v", plan.Refusals)
 		}
 		again := f.input(bad, "timer")
 		if plan := planner.Build(again); !refused(plan, "taken-back") {
-			t.Errorf("the same topology may run again: %v", plan.Refusals)
+			t.Errorf("the rolled-back topology is accepted: %v", plan.Refusals)
 		}
 		again.Again = true
 		if plan := planner.Build(again); len(plan.Refusals) > 0 {
-			t.Errorf("told to, it may not run: %v", plan.Refusals)
+			t.Errorf("refused despite --reapply: %v", plan.Refusals)
 		}
 		f.mustApply(want(imageTwo), "mended")
 	})
@@ -118,7 +118,7 @@ func TestRollbackAtAnyTime(t *testing.T) {
 			t.Fatal(account(err))
 		}
 		if took := f.now().Sub(began); took > 2*time.Hour || len(f.tookDown()) != 18 {
-			t.Errorf("it took %s, and %d replicas were taken down", took, len(f.tookDown()))
+			t.Errorf("the rollback took %s, and %d replicas were taken down", took, len(f.tookDown()))
 		}
 	})
 }
@@ -138,7 +138,7 @@ func TestRollbackGoesOn(t *testing.T) {
 			}
 		}
 		if err := first.execute(); err == nil {
-			t.Fatal("it should have died")
+			t.Fatal("the run should have been killed")
 		}
 		if err := f.rollback(three, "", "again").execute(); err != nil {
 			t.Fatal(account(err))
@@ -169,7 +169,7 @@ func TestRollbackOfAScaleOutKeepsTheUpgrade(t *testing.T) {
 		}
 		f.settled(two)
 		if again := f.rollback(more, "", "again").plan; !again.Empty() {
-			t.Errorf("the same command goes further back: %v %v", again.Steps, again.Refusals)
+			t.Errorf("a re-run rolls back further: %v %v", again.Steps, again.Refusals)
 		}
 	})
 }
@@ -196,7 +196,7 @@ func TestWindowsOfARun(t *testing.T) {
 			t.Fatalf("%s\n%s", account(err), f.tail())
 		}
 		if !waited || f.now().Before(opens.Add(24*time.Hour)) {
-			t.Errorf("it ended at %s; waited: %t", f.now(), waited)
+			t.Errorf("the run ended at %s; waited: %t", f.now(), waited)
 		}
 		f.settled(two)
 	})

@@ -36,7 +36,7 @@ func TestToCertificatesAndBack(t *testing.T) {
 						beyond := []wanted{required, without}[i/2]
 						if refused := f.prepare(beyond, "beyond").plan.Refusals; len(refused) == 0 ||
 							refused[0].Code != "security-changed" {
-							t.Errorf("%d: refused are %+v", i, refused)
+							t.Errorf("%d: refusals %+v", i, refused)
 						}
 					}
 					if f.dies(w, fmt.Sprint("move ", i), dies) {
@@ -58,10 +58,10 @@ func TestTurnsRoundWhileMoving(t *testing.T) {
 		before, next, beyond wanted
 		back, ahead          string // the schemes at which members answer then
 	}{
-		"to optional ones":      {without, either, required, "http", "https"},
-		"to required ones":      {either, required, without, "http", "http"},
-		"back to optional ones": {required, either, without, "https", "http"},
-		"to none":               {either, without, required, "http", "https"},
+		"to optional certificates":      {without, either, required, "http", "https"},
+		"to required certificates":      {either, required, without, "http", "http"},
+		"back to optional certificates": {required, either, without, "https", "http"},
+		"to no certificates":            {either, without, required, "http", "https"},
 	} {
 		for _, dies := range sampling.Subset(t, 2, upTo(moveWrites)) {
 			t.Run(fmt.Sprint(name, "/", dies), func(t *testing.T) {
@@ -114,7 +114,7 @@ func (f *fleet) findEachOther(scheme string) {
 	f.t.Helper()
 	for _, id := range f.database.upIDs() {
 		if sought, at := f.etcd().sought[id], f.etcd().peerScheme(id); sought != scheme || at != scheme {
-			f.t.Errorf("%s answers at %s and is looked for at %s, not at %s", id, at, sought, scheme)
+			f.t.Errorf("%s listens at %s and is advertised at %s, want %s", id, at, sought, scheme)
 		}
 	}
 }

@@ -80,14 +80,14 @@ func TestGivenUp(t *testing.T) {
 		two.edit = addSouth
 		in := f.input(two, "alone")
 		if err := f.command(in, planner.Build(in), "alone").execute(); err == nil {
-			t.Error("it ran by the lock of one region")
+			t.Error("the run proceeded with the lock of only one region")
 		}
 		in.Without = []string{"r-north", "r-east"}
 		if err := f.command(in, planner.Build(in), "given up").execute(); err != nil {
 			t.Error(account(err))
 		}
 		if got := f.clusters["west"].term.Electorate; len(got.Voters) != 3 || len(f.tookDown()) > 0 {
-			t.Errorf("%+v decide now, and %v were taken down", got, f.tookDown())
+			t.Errorf("the lock quorum is now %+v, and %v were taken down", got, f.tookDown())
 		}
 	})
 }
@@ -107,7 +107,7 @@ func TestUpdateWithoutARegion(t *testing.T) {
 			t.Errorf("taken down: %v", got)
 		}
 		if again := f.prepare(two, "meanwhile").plan; !again.Empty() {
-			t.Errorf("asked twice: %v", again.Steps)
+			t.Errorf("the second plan has steps: %v", again.Steps)
 		}
 		f.returns("north", two)
 		if got := f.tookDown(); len(got) != 5 {
@@ -144,7 +144,7 @@ func TestRunLostWithItsRegion(t *testing.T) {
 			}
 		}
 		if err := c.execute(); err == nil {
-			t.Fatal("it should have died")
+			t.Fatal("the run should have been killed")
 		}
 		f.lose("north", true)
 		f.mustApply(two, "second")
@@ -167,7 +167,7 @@ func TestTwoRunsInTwoHalves(t *testing.T) {
 		go func() { done <- first.execute() }()
 		time.Sleep(10 * time.Second)
 		if err := second.execute(); !errors.As(err, &takenLease{}) {
-			t.Errorf("beside the first run, the second one ended with %v", err)
+			t.Errorf("during the first run, the second run ended with %v", err)
 		}
 		if err := <-done; err != nil {
 			t.Errorf("the first run ended with %v", account(err))
@@ -207,7 +207,7 @@ func TestRunTellsHowItWaits(t *testing.T) {
 		}
 		for _, e := range said {
 			if !e.Until.After(e.Time) {
-				t.Errorf("at %v it says that it waits until %v", e.Time, e.Until)
+				t.Errorf("at %v, the run reports waiting until %v", e.Time, e.Until)
 			}
 		}
 		f.settled(two)
@@ -229,14 +229,14 @@ func TestElectorateFollowsTheTopology(t *testing.T) {
 		installed(f)
 		before := f.electorate()
 		if before.Epoch == 0 || !slices.Equal(before.Voters, []string{"east", "north", "west"}) {
-			t.Errorf("after the installation %+v decide", before)
+			t.Errorf("after the installation, the lock quorum is %+v", before)
 		}
 		more := want(imageOne)
 		more.edit = addSouth
 		f.mustApply(more, "grow")
 		after := f.electorate()
 		if after.Version != 3 || !slices.Equal(after.Voters, []string{"east", "north", "south", "west"}) || len(after.Former) > 0 {
-			t.Errorf("with a fourth region %+v decide, after %+v", after, before)
+			t.Errorf("with a fourth region, the lock quorum is %+v, previously %+v", after, before)
 		}
 	})
 }
@@ -268,8 +268,7 @@ func TestRunsAreNumbered(t *testing.T) {
 		f.mustApply(want(imageTwo), "update")
 		for name, c := range f.clusters {
 			if c.term.Epoch != before+1 || c.sets["bank"].epoch != before+1 {
-				t.Errorf("%s: after run %d the next one is %d, and its StatefulSet is of %d", name, before, c.term.Epoch,
-					c.sets["bank"].epoch)
+				t.Errorf("%s: the epoch after %d is %d, and the StatefulSet has epoch %d", name, before, c.term.Epoch, c.sets["bank"].epoch)
 			}
 		}
 	})
@@ -296,7 +295,7 @@ func TestRunLeavesASilentRegion(t *testing.T) {
 		}
 		err := c.execute()
 		if took := time.Since(silentSince); err == nil || took > 3*time.Minute || took < time.Minute {
-			t.Errorf("it ended after %v: %v", took, err)
+			t.Errorf("the run ended after %v: %v", took, err)
 		}
 		f.mustApply(two, "second")
 		if got := f.tookDown(); len(got) != 4 {

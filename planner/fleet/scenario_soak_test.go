@@ -30,7 +30,7 @@ func TestDisturbedSoakStartsAnew(t *testing.T) {
 					case e.Type == rollout.EventStepDone && e.Step == soak:
 						ended = true
 						if calm := time.Since(f.allUpSince); calm < 2*time.Minute {
-							t.Errorf("the soak ended %s after the last replica was back", calm)
+							t.Errorf("the soak ended %s after the last replica recovered", calm)
 						}
 						if len(f.database.underReplicated(time.Now())) > 0 {
 							t.Errorf("the soak ended while ranges were under-replicated")

@@ -30,7 +30,7 @@ func TestSpreadIsTakenBack(t *testing.T) {
 				f.knownAs(w.from)
 			}
 		}
-		all[name+" after the names alone"] = func(f *fleet) {
+		all[name+" after only the rename"] = func(f *fleet) {
 			f.adopts(w.from)
 			f.must(f.prepare(w.from.renamed(), "names"))
 			f.must(f.rollback(w.from.renamed(), "", "back"))
@@ -53,11 +53,14 @@ func TestRollbackWhileSpreading(t *testing.T) {
 			assert.ErrorContains(f.t, err, "run "+way.To.ID+" is the candidate")
 			return way.To.ID
 		}
-		all[name+" while they are renamed"] = func(f *fleet) {
+		all[name+" during the rename"] = func(f *fleet) {
 			f.must(f.rollback(w.to, killed(f, 2), "back"))
 			f.knownAs(w.from)
 		}
-		all[name+" after one has joined"] = func(f *fleet) { f.isRefused(f.rollback(w.to, killed(f, 5), "back"), "names-not-unique") }
+		all[name+" after one member has joined"] = func(f *fleet) {
+			f.isRefused(f.rollback(w.to, killed(f, 5), "back"),
+				"names-not-unique")
+		}
 	}
 	scenarios(t, all)
 }
@@ -108,7 +111,7 @@ func TestSpreadRepairsWithoutTheZone(t *testing.T) {
 
 // The database tells of its disks by the names that its members have now, and not by those that the plan gives them.
 func TestRoomIsJudgedByPresentNames(t *testing.T) {
-	scenarios(t, map[string]func(*fleet){"fewer, and renamed": func(f *fleet) {
+	scenarios(t, map[string]func(*fleet){"scaled down and renamed": func(f *fleet) {
 		from := adoptedNodes(5)
 		f.adopts(from)
 		f.do(func() { f.cockroachDB().filled = 0.8 })

@@ -20,7 +20,7 @@ func (f *fleet) spreadOut(from, to wanted) {
 	restarted := f.tookDown()
 	slices.Reverse(restarted)
 	if !slices.Equal(restarted, replicasOf(planner.Input{Topology: from.topology(f.t)}, "r-east")) {
-		f.t.Errorf("restarted, the last one first: %v\n%s", restarted, f.tail())
+		f.t.Errorf("restarted, latest first: %v\n%s", restarted, f.tail())
 	}
 }
 
@@ -31,7 +31,7 @@ func (f *fleet) knownAs(w wanted) {
 	f.look(func() {
 		for _, e := range f.database.roll.present() {
 			if want := planner.Host(topology, e.replica); e.host != want || f.network.hostOf(e.replica) != want {
-				f.t.Errorf("%s runs as %s and is looked for at %s, not at %s\n%s", e.replica, f.network.hostOf(e.replica), e.host, want,
+				f.t.Errorf("%s runs as %s and is advertised at %s, want %s\n%s", e.replica, f.network.hostOf(e.replica), e.host, want,
 					f.tail())
 			}
 		}
@@ -88,7 +88,7 @@ func (f *fleet) goes(w way) {
 	c := f.neverWeaker(f.prepare(w.to, "spread"))
 	c.fault = func(string, int) fault {
 		if nodes := f.cockroachDB(); nodes != nil && nodes.voters != 5 && f.anyMember(isLeaving)() {
-			f.violation("a node leaves while the data has %d voters", nodes.voters)
+			f.violation("a node is decommissioned while the data has %d voters", nodes.voters)
 		}
 		return fine
 	}
@@ -97,13 +97,13 @@ func (f *fleet) goes(w way) {
 	for _, e := range slices.Backward(c.events) {
 		if e.Health != nil {
 			if !e.Health.Exposure.Survives[regions.FailureRegion] {
-				f.t.Errorf("the run ends with the word that %s", e.Health.Exposure)
+				f.t.Errorf("the run finally reports that the database %s", e.Health.Exposure)
 			}
 			break
 		}
 	}
 	if e := f.prepare(w.to, "look").plan.Promise.AtRest; !e.Survives[regions.FailureRegion] {
-		f.t.Errorf("in the end %s", e)
+		f.t.Errorf("at the end: %s", e)
 	}
 }
 
@@ -162,7 +162,7 @@ func (f *fleet) failsAt(c *command, step string) {
 	f.t.Helper()
 	err := c.execute()
 	if !slices.ContainsFunc(c.events, func(e rollout.Event) bool { return e.Type == rollout.EventStepFail && e.Step == step }) {
-		f.t.Fatalf("%s does not fail at %s, but ends with %s, refused with %v\n%s", c.id, step, account(err), c.plan.Refusals, f.tail())
+		f.t.Fatalf("%s did not fail at %s, but ended with %s, refused with %v\n%s", c.id, step, account(err), c.plan.Refusals, f.tail())
 	}
 }
 
@@ -221,7 +221,7 @@ func TestAfterTheSpread(t *testing.T) {
 		f.regrouped(larger, -1)
 		f.knownAs(larger)
 		if size := f.clusters["east"].claimsOf(bankIn("east", 0))[0].capacity; size != "2Gi" {
-			f.t.Errorf("a disk has %s", size)
+			f.t.Errorf("a volume has size %s", size)
 		}
 	})
 }

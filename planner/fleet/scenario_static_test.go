@@ -46,7 +46,7 @@ func TestMembersChange(t *testing.T) {
 			t.Fatalf("refused with %v", c.plan.Refusals)
 		}
 		if err := c.execute(); err == nil || len(f.tookDown()) > 0 {
-			t.Errorf("it ran: %v", err)
+			t.Errorf("the plan was executed: %v", err)
 		}
 	})
 }
@@ -90,7 +90,7 @@ func TestStaticInstallCrashesWithAQuorum(t *testing.T) {
 		})
 		again := f.prepare(wantEtcd(etcdOne), "second")
 		if !again.plan.Promise.InForce || again.plan.Promise.Now.Slack != 0 {
-			t.Errorf("the promise is %+v", again.plan.Promise)
+			t.Errorf("the survival goal is %+v", again.plan.Promise)
 		}
 		if err := again.execute(); err != nil {
 			t.Fatal(account(err))
@@ -107,10 +107,10 @@ func TestRegionLostWhileSoaking(t *testing.T) {
 		c := f.prepare(two, "update")
 		for _, s := range c.plan.Steps {
 			if s.Kind == planner.KindSoak && (s.Exposure == nil || !s.Exposure.Survives[regions.FailureRegion]) {
-				t.Errorf("step %s does not say that a region may be lost", s.ID)
+				t.Errorf("step %s does not report tolerating the loss of a region", s.ID)
 			}
 			if s.Disruptive() && s.Exposure.Survives[regions.FailureNode] {
-				t.Errorf("step %s says that more may be lost", s.ID)
+				t.Errorf("step %s overstates the fault tolerance", s.ID)
 			}
 		}
 		c.on = func(e rollout.Event) {
@@ -149,7 +149,7 @@ func TestRegionCutOffWhileSoaking(t *testing.T) {
 		if !slices.ContainsFunc(c.events, func(e rollout.Event) bool {
 			return e.Type == rollout.EventStepWait && e.Step == "west/partition/bank-0" && strings.Contains(e.Message, "bank-0.east")
 		}) {
-			t.Error("nobody was told what it waits for")
+			t.Error("the wait reason was not reported")
 		}
 	})
 }

@@ -111,12 +111,12 @@ func stopped(t *testing.T, err error, texts ...string) {
 	t.Helper()
 	var s *rollout.Stopped
 	if !errors.As(err, &s) {
-		t.Fatalf("the run ended with %v, want an account of where it stopped", err)
+		t.Fatalf("the run ended with %v, want a report of where it stopped", err)
 	}
 	account := s.Account() + "\n" + s.Next
 	for _, text := range texts {
 		if !strings.Contains(account, text) {
-			t.Errorf("the account does not say %q:\n%s", text, account)
+			t.Errorf("the report does not contain %q:\n%s", text, account)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 		c := f.prepare(want(imageBad), "bad")
 		stopped(t, c.execute(), "west/bank-2", imageBad, "2/3 ready", "ImagePull")
 		if took := time.Since(began); took > 3*time.Minute {
-			t.Errorf("it took %s to say so", took)
+			t.Errorf("reporting the error took %s", took)
 		}
 		if got := f.tookDown(); len(got) != 1 {
 			t.Errorf("taken down: %v", got)
@@ -138,7 +138,7 @@ func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 			return e.Type == rollout.EventStepWait && strings.Contains(e.Message, "ErrImagePull") && strings.Contains(e.Message, imageBad)
 		})
 		if !early {
-			t.Errorf("the image was not named while it waited")
+			t.Errorf("the image was not reported during the wait")
 		}
 	})
 }

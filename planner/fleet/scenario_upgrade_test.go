@@ -25,7 +25,7 @@ func TestDataKeepsItsVersion(t *testing.T) {
 		c := f.prepare(want(releaseTwo), "upgrade")
 		c.on = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Kind == string(planner.KindPartition) && f.cockroachDB().kept != "25.4" {
-				t.Errorf("%s begins, and the data is not kept at its version", e.Step)
+				t.Errorf("%s starts, but the data version is not pinned", e.Step)
 			}
 		}
 		assert.NilError(t, c.execute())
@@ -60,9 +60,10 @@ func TestUpgradeWaitsToBeFinalized(t *testing.T) {
 		version string
 	}{
 		"an apply that comes early": {time.Hour, func(f *fleet) error { return f.apply(patient(releaseTwo), "early") }, "25.4"},
-		"an apply after the time":   {73 * time.Hour, func(f *fleet) error { return f.apply(patient(releaseTwo), "later") }, "26.2"},
-		"the command":               {time.Hour, finalize, "26.2"},
-		"back to the former":        {time.Hour, func(f *fleet) error { return f.apply(patient(releaseOne), "back") }, "25.4"},
+		"an apply after the finalization delay": {73 * time.Hour, func(f *fleet) error { return f.apply(patient(releaseTwo), "later") },
+			"26.2"},
+		"the finalize command":         {time.Hour, finalize, "26.2"},
+		"back to the previous version": {time.Hour, func(f *fleet) error { return f.apply(patient(releaseOne), "back") }, "25.4"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, defaults(), func(f *fleet) {

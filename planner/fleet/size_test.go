@@ -50,7 +50,7 @@ func rehearse(t testing.TB, f *Fleet, clusters int, image string) {
 		t.Fatal(account(err))
 	}
 	if broken := f.Broken(); len(broken) > 0 {
-		t.Fatalf("rules were broken: %q", broken)
+		t.Fatalf("invariants were violated: %q", broken)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestWorkGrowsWithReplicasTimesClusters(t *testing.T) {
 	} {
 		small, big := work(few, tt.images...), work(many, tt.images...)
 		if big/small > tt.most {
-			t.Errorf("%s makes %.0f objects over %d clusters and %.0f over %d: %.1f times as many, at most %.0f are right", tt.name, small,
+			t.Errorf("%s allocates %.0f objects for %d clusters and %.0f for %d: %.1f times as many, want at most %.0f", tt.name, small,
 				few, big, many, big/small, tt.most)
 		}
 	}

@@ -108,7 +108,7 @@ func (f *fleet) fails(c *command) planner.Step {
 			return c.steps[e.Step]
 		}
 	}
-	f.t.Fatalf("no step of %s failed, and it ended with %v\n%s", c.id, err, f.tail())
+	f.t.Fatalf("no step of %s failed, and the run ended with %v\n%s", c.id, err, f.tail())
 	return planner.Step{}
 }
 
@@ -158,7 +158,7 @@ func (f *fleet) samePods(before map[regions.ReplicaID]string) {
 	now := f.uids()
 	for id, uid := range before {
 		if now[id] != uid {
-			f.t.Errorf("%s has the pod %q after %q\n%s", id, now[id], uid, f.tail())
+			f.t.Errorf("%s has pod %q, previously %q\n%s", id, now[id], uid, f.tail())
 		}
 	}
 }
@@ -181,7 +181,7 @@ func (f *fleet) fitted(w wanted) {
 		want, of, template := topology.StorageOf(c.declared()), c.claims[c.claimName(r.ID)], c.templates[r.ID.Pool][0]
 		if of == nil || of.size != want.Size || of.capacity != want.Size || of.class != want.ClassName ||
 			template.Size != want.Size || template.Class != want.ClassName || !c.pods[r.ID.Pod()].up() {
-			f.t.Fatalf("%s has the claim %+v and the template %+v, not %+v\n%s", r.ID, of, template, want, f.tail())
+			f.t.Fatalf("%s has PVC %+v and template %+v, want %+v\n%s", r.ID, of, template, want, f.tail())
 		}
 	}
 }

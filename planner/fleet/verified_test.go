@@ -26,13 +26,13 @@ func TestUnverified(t *testing.T) {
 			}
 		}
 		if err := c.execute(); err == nil || !c.dead {
-			t.Fatalf("it was not killed before its last gate: %v\n%s", err, f.tail())
+			t.Fatalf("the run was not killed before its last health gate: %v\n%s", err, f.tail())
 		}
 		time.Sleep(time.Minute)
 		next := f.prepare(bigger, "next")
 		if n := len(next.plan.Steps); n != 2 || next.plan.Steps[0].Kind != planner.KindProbe ||
 			next.plan.Steps[1].Kind != planner.KindSoak {
-			t.Fatalf("the next plan does not look at the database: %v", next.plan.Steps)
+			t.Fatalf("the next plan does not check database health: %v", next.plan.Steps)
 		}
 		if err := next.execute(); err != nil {
 			t.Fatal(account(err))
@@ -70,7 +70,7 @@ func crashedWhileGrowing(f *fleet, hooked bool) {
 		return fine
 	}
 	if err := c.execute(); err == nil || !c.dead {
-		f.t.Fatalf("it was not killed: %v", err)
+		f.t.Fatalf("the run was not killed: %v", err)
 	}
 	time.Sleep(100 * time.Millisecond) // virtual: the controller has seen the write, no pod is ready
 	next := f.prepare(bigger, "next")
@@ -84,7 +84,7 @@ func crashedWhileGrowing(f *fleet, hooked bool) {
 	f.settled(bigger)
 	for name, cluster := range f.clusters {
 		if run := cluster.record.Database.Unverified; run != "" {
-			f.t.Errorf("%s: the record still has run %s as unverified", name, run)
+			f.t.Errorf("%s: run %s is still recorded as unverified", name, run)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func course(t testing.TB, f *Fleet, commands ...wanted) []string {
 		}
 	}
 	if broken := f.Broken(); len(broken) > 0 {
-		t.Errorf("rules were broken: %q", broken)
+		t.Errorf("invariants were violated: %q", broken)
 	}
 	return told
 }
@@ -43,10 +43,10 @@ func coursesOfCommands() map[string][]wanted {
 	perZone := want(imageOne)
 	perZone.perZone = true
 	return map[string][]wanted{
-		"cockroachdb":  {want(imageOne), want(imageTwo), bigger},
-		"etcd":         {wantEtcd(etcdOne), wantEtcd(etcdTwo)},
-		"per zone":     {perZone, {image: imageTwo, soak: "30s", replicas: perZone.replicas, perZone: true}},
-		"name servers": {wantInside(imageOne), wantInside(imageTwo)},
+		"cockroachdb": {want(imageOne), want(imageTwo), bigger},
+		"etcd":        {wantEtcd(etcdOne), wantEtcd(etcdTwo)},
+		"per zone":    {perZone, {image: imageTwo, soak: "30s", replicas: perZone.replicas, perZone: true}},
+		"DNS servers": {wantInside(imageOne), wantInside(imageTwo)},
 	}
 }
 
@@ -59,7 +59,7 @@ func TestModelsTakeTheSameCourseEachTime(t *testing.T) {
 			first := course(t, New(commands[0].topology(t), assumed), commands...)
 			for range sampling.Size(t, 1, 3) {
 				if again := course(t, New(commands[0].topology(t), assumed), commands...); !slices.Equal(first, again) {
-					t.Fatalf("two courses differ, first at %s", firstDifference(first, again))
+					t.Fatalf("two runs differ, first at %s", firstDifference(first, again))
 				}
 			}
 		})
@@ -87,7 +87,7 @@ func TestModelsAgreeWithTheMachinesClock(t *testing.T) {
 				real := newFleet(nil, virtual.opts, commands[0].topology(t))
 				course(t, real, commands...)
 				if a, b := endState(virtual), endState(real); a != b {
-					t.Errorf("by the virtual clock it ends as\n%s\nand by the machine's as\n%s", a, b)
+					t.Errorf("result with the virtual clock:\n%s\nwith the real clock:\n%s", a, b)
 				}
 			})
 		})
@@ -131,7 +131,7 @@ func TestNameServersStartWhateverReplicasTake(t *testing.T) {
 	err := f.Run(t.Context(), in, planner.Build(in), "run", func(rollout.Event) {})
 	for _, c := range f.clusters {
 		if !c.nameServer.stands {
-			t.Errorf("the name server of %s does not stand: %v", c.name, err)
+			t.Errorf("the DNS server of %s is not ready: %v", c.name, err)
 		}
 	}
 }

@@ -133,7 +133,7 @@ func TestDamaged(t *testing.T) {
 		entries, err := Replay(strings.NewReader(edited))
 		for i, e := range entries {
 			if e.Sequence != i+1 {
-				t.Errorf("%s: entry %d beside the error is %+v", test.name, i, e)
+				t.Errorf("%s: entry %d returned with the error is %+v", test.name, i, e)
 			}
 		}
 		fmt.Fprintf(&said, "%s: %v\n", test.name, err)
@@ -174,7 +174,7 @@ func TestFullDisk(t *testing.T) {
 			err := j.Append(Entry{Event: StepDone})
 			switch {
 			case failed != nil && !errors.Is(err, errFull):
-				t.Fatalf("with room for %d bytes Append goes on after a failure: %v", room, err)
+				t.Fatalf("with space for %d bytes, Append continues after a failure: %v", room, err)
 			case failed == nil && err == nil:
 				appended++
 			case failed == nil:
@@ -183,7 +183,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		entries, err := Replay(&d.Buffer)
 		if err != nil || len(entries) != appended {
-			t.Fatalf("with room for %d bytes: %d of %d entries, %v", room, len(entries), appended, err)
+			t.Fatalf("with space for %d bytes: %d of %d entries, %v", room, len(entries), appended, err)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func TestAddresses(t *testing.T) {
 		want   []string
 	}{
 		{"sound", func(*Site, *Site) {}, nil},
-		{"the name server runs already", func(a, _ *Site) {
+		{"the DNS server is already running", func(a, _ *Site) {
 			a.Ground.Services.Taken[netip.MustParseAddr("10.96.0.53")] = "bank/quorate-dns-bank"
 		}, nil},
 		{"an address outside", func(a, _ *Site) { a.DNSServers = []string{"10.90.0.53"} }, []string{"one/dns-servers failed"}},
@@ -50,14 +50,14 @@ func TestAddresses(t *testing.T) {
 		{"the range not known", func(a, _ *Site) {
 			a.DNSServers, a.Ground.Services.Assumed = []string{"10.200.0.53"}, true
 		}, []string{"one/dns-servers warning"}},
-		{"no name server inside", func(a, _ *Site) { a.Ground.Services, a.DNSServers = nil, []string{"10.90.0.53"} }, nil},
+		{"no in-cluster DNS server", func(a, _ *Site) { a.Ground.Services, a.DNSServers = nil, []string{"10.90.0.53"} }, nil},
 		{"all pods are elsewhere, as with Calico's own pool", func(a, _ *Site) {
 			a.Ground.Pods.Seen = addrs("192.168.7.1", "192.168.90.1")
 		}, []string{"one/pod-cidrs failed"}},
 		{"some pods are elsewhere, as with a second range of a VPC", func(a, _ *Site) {
 			a.Ground.Pods.Seen = addrs("10.1.0.1", "100.64.3.1")
 		}, []string{"one/pod-cidrs warning"}},
-		{"a second family that nobody asks for", func(a, _ *Site) { a.Ground.Pods.Seen = addrs("10.1.0.1", "fd00:1::1") }, nil},
+		{"an unused second IP family", func(a, _ *Site) { a.Ground.Pods.Seen = addrs("10.1.0.1", "fd00:1::1") }, nil},
 		{"ranges that only network policies need", func(a, _ *Site) {
 			a.Ground.Services, a.Ground.Pods.Seen = nil, addrs("192.168.7.1")
 		}, []string{"one/pod-cidrs warning"}},

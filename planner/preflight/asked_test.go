@@ -41,13 +41,13 @@ func TestAsked(t *testing.T) {
 	}
 	if got.CPU != 1500 || got.Memory != 3<<30 || got.Limits != (Sizes{500, 2 << 30}) || got.Replicas != 3 ||
 		!got.OnePerNode || !slices.Equal(got.Zones, []string{"z"}) || !slices.Equal(got.Claims, []Claim{{"data", "fast", 1 << 30}}) {
-		t.Errorf("asked for %+v", got)
+		t.Errorf("requested %+v", got)
 	}
 	if nothing, err := Asked([]map[string]any{object}, "other", 3); err != nil || nothing.CPU != 0 {
-		t.Errorf("a pool without a StatefulSet asks for %+v, %v", nothing, err)
+		t.Errorf("a pool without a StatefulSet requests %+v, %v", nothing, err)
 	}
 	object["spec"] = "x"
 	if _, err := Asked([]map[string]any{object}, "db", 3); err == nil {
-		t.Error("an odd StatefulSet was read")
+		t.Error("a malformed StatefulSet was accepted")
 	}
 }

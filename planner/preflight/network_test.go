@@ -34,7 +34,7 @@ func TestNetworkVerdicts(t *testing.T) {
 		probe func() *Probe
 		want  []string
 	}{
-		{"not asked", func() *Probe { return nil }, nil},
+		{"not probed", func() *Probe { return nil }, nil},
 		{"all well", func() *Probe { return Learned("one", "p", asked, good()) }, nil},
 		{"a silent port", func() *Probe {
 			answers := good()
@@ -56,7 +56,7 @@ func TestNetworkVerdicts(t *testing.T) {
 		compare(t, &said, test.name, found, test.want)
 		told := slices.ContainsFunc(found, func(f Finding) bool { return f.Check == "network" && strings.Contains(f.Message, "31 ms") })
 		if told != (test.name == "all well" || test.name == "no cluster DNS") {
-			t.Errorf("%s: the round trip is told: %t; %+v", test.name, told, found)
+			t.Errorf("%s: round-trip time reported: %t; %+v", test.name, told, found)
 		}
 	}
 	golden.Assert(t, said.String(), "findings-network.golden")
@@ -130,14 +130,14 @@ func TestReplicaCommand(t *testing.T) {
 	}
 	answers := ReadAnswers(string(out))
 	if len(answers) != len(asked) {
-		t.Errorf("%d answers to %d questions:\n%s", len(answers), len(asked), out)
+		t.Errorf("%d results for %d probes:\n%s", len(answers), len(asked), out)
 	}
 	p := Learned("one", "p", asked, answers)
 	if ok := p.Paths[0]; ok.Error != "" || ok.RTT <= 0 || ok.RTT > time.Second {
-		t.Errorf("where somebody listens: %+v\n%s", ok, out)
+		t.Errorf("open port: %+v\n%s", ok, out)
 	}
 	if refused := p.Paths[1]; !strings.Contains(refused.Error, "refused") {
-		t.Errorf("where nobody listens: %+v\n%s", refused, out)
+		t.Errorf("closed port: %+v\n%s", refused, out)
 	}
 	if p.Names[0].Error != "" || p.Names[1].Error == "" {
 		t.Errorf("names: %+v\n%s", p.Names, out)

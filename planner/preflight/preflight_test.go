@@ -70,7 +70,7 @@ func TestVerdicts(t *testing.T) {
 		{"two minors apart", func(a, _ *Site) { a.Ground.ServerVersion = "v1.35.1" }, []string{"/version-skew warning"}},
 		{"odd version", func(a, _ *Site) { a.Ground.ServerVersion = "x" }, []string{"one/server-version warning"}},
 		{"a right missing", func(a, _ *Site) { a.Lacking = []string{"get x"} }, []string{"one/rights failed"}},
-		{"pods taken", func(a, _ *Site) { a.Trials = []regions.PodTrial{{}} }, nil},
+		{"pods admitted", func(a, _ *Site) { a.Trials = []regions.PodTrial{{}} }, nil},
 		{"pods refused", func(a, _ *Site) { a.Trials = []regions.PodTrial{{Refused: "why"}, {}} }, []string{"one/pod-security failed"}},
 		{"pods not tried", func(a, _ *Site) { a.Trials = []regions.PodTrial{{Unknown: "why"}, {}} }, []string{"one/pod-security warning"}},
 		{"DNS without an entry", func(a, b *Site) {
@@ -119,7 +119,7 @@ func TestVerdicts(t *testing.T) {
 		{"pinned to a full zone", func(a, _ *Site) {
 			a.Pools[0].OnePerNode, a.Pools[0].Zones = false, []string{"one-a"}
 		}, []string{"one/capacity failed"}},
-		{"placed already", func(a, _ *Site) { a.Pools[0].Replicas, a.Ground.Nodes[1].CPU = 0, 0 }, nil},
+		{"already scheduled", func(a, _ *Site) { a.Pools[0].Replicas, a.Ground.Nodes[1].CPU = 0, 0 }, nil},
 		{"quota", func(a, _ *Site) {
 			a.Ground.Quotas = []regions.Quota{
 				{Name: "q", Resource: "requests.cpu", Hard: 7000, Used: 1001},
@@ -139,7 +139,7 @@ func TestVerdicts(t *testing.T) {
 		{"same declared ranges", func(a, b *Site) {
 			a.PodCIDRs, b.PodCIDRs = []string{"fd00::/48"}, []string{"fd00::/64"}
 		}, []string{"/pod-addresses failed"}},
-		{"clocks within", func(a, _ *Site) { a.Ground.Clock = 1500 * time.Millisecond }, nil},
+		{"clock skew within the limit", func(a, _ *Site) { a.Ground.Clock = 1500 * time.Millisecond }, nil},
 		{"clocks apart", func(a, _ *Site) { a.Ground.Clock = -1510 * time.Millisecond }, []string{"/clocks warning"}},
 		{"may see nothing", func(a, _ *Site) {
 			a.Ground.NotLooked = []string{"limit ranges", "nodes", "pods of all namespaces", "quotas", "storage classes"}
@@ -177,11 +177,11 @@ func TestEveryTroubleHasAHint(t *testing.T) {
 	sites[0].Lacking, sites[0].PodCIDRs, sites[1].PodCIDRs = []string{"x"}, []string{"10.0.0.0/8"}, []string{"10.0.0.0/8"}
 	found := Judge(Settings{ZoneLabels: true, Flat: true}, sites)
 	if Worst(found) != Failed || len(troubled(found)) < 6 {
-		t.Errorf("too little is wrong: %q", troubled(found))
+		t.Errorf("too few problems found: %q", troubled(found))
 	}
 	for _, f := range found {
 		if (f.Level == OK) != (f.Hint == "") {
-			t.Errorf("%+v: a hint belongs to what is not ok, and to that alone", f)
+			t.Errorf("%+v: a finding must have a hint if and only if it is not ok", f)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func TestFitsIsWhatPlacingOneAfterAnotherGives(t *testing.T) {
 			OnePerNode: rapid.Bool().Draw(t, "apart"),
 		}
 		if got, want := Fits(nodes, pool), placed(slices.Clone(nodes), pool); got != want {
-			t.Fatalf("room for %d, and %d were placed", got, want)
+			t.Fatalf("capacity for %d, but %d were placed", got, want)
 		}
 	})
 }

@@ -28,17 +28,17 @@ func TestNextFitsTheCause(t *testing.T) {
 		advice[name] = next(cause)
 	}
 	if advice["asked to stop"] == "" || advice["asked to stop"] != advice["aborted, so cut"] {
-		t.Errorf("both go on by the same command: %q", advice)
+		t.Errorf("both should resume with the same command: %q", advice)
 	}
 	if advice["foreign, so cut"] == "" || advice["foreign, so cut"] == advice["aborted, so cut"] {
-		t.Errorf("what was cut off hides why: %q", advice)
+		t.Errorf("the cancellation hides the cause: %q", advice)
 	}
 	if advice["anything else"] != "" || advice["a lost lock"] != "" {
-		t.Errorf("it claims to know: %q", advice)
+		t.Errorf("unexpected advice for an unknown cause: %q", advice)
 	}
 	if advice["an old plan"] == "" || advice["a broken pod"] == "" || advice["an old plan"] == advice["a broken pod"] ||
 		advice["an old plan"] == advice["asked to stop"] {
-		t.Errorf("two situations, one advice: %q", advice)
+		t.Errorf("different causes get the same advice: %q", advice)
 	}
 }
 
@@ -49,16 +49,16 @@ func TestTheAccountTellsWhatIsLeft(t *testing.T) {
 	pods, ending, other := []regions.PodState{pod}, []string{"bank"}, []regions.StatefulSetState{{Name: "other"}}
 	said := map[string]string{}
 	for name, state := range map[string]regions.ClusterState{
-		"nothing":                  {},
-		"a pod":                    {Pods: pods},
-		"a set that ends":          {Ending: ending},
-		"both":                     {Pods: pods, Ending: ending},
-		"another set":              {StatefulSets: other},
-		"a pod beside another set": {StatefulSets: other, Pods: pods},
+		"nothing":                       {},
+		"a pod":                         {Pods: pods},
+		"a terminating StatefulSet":     {Ending: ending},
+		"both":                          {Pods: pods, Ending: ending},
+		"another StatefulSet":           {StatefulSets: other},
+		"a pod and another StatefulSet": {StatefulSets: other, Pods: pods},
 	} {
 		line := where(view{states: map[string]regions.ClusterState{"use1": state}}, "use1")
 		if same, found := said[line]; found {
-			t.Errorf("of %s and of %s it says the same: %s", name, same, line)
+			t.Errorf("%s and %s get the same report: %s", name, same, line)
 		}
 		said[line] = name
 	}

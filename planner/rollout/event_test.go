@@ -38,17 +38,17 @@ func TestEventsAreDocumented(t *testing.T) {
 			}
 			found++
 			if !strings.Contains(string(page), "| `"+word+"` |") {
-				t.Errorf("docs/reference/events.md does not tell of %q", word)
+				t.Errorf("docs/reference/events.md does not mention %q", word)
 			}
 		}
 		return true
 	})
 	if found != 17 {
-		t.Errorf("%d words of events in event.go, want 10 types and 7 states", found)
+		t.Errorf("%d event constants in event.go, want 10 types and 7 states", found)
 	}
 	for _, awaited := range []Awaited{AwaitsResume, AwaitsApproval, AwaitsWindow} {
 		if !strings.Contains(string(page), "| `"+string(awaited)+"` |") {
-			t.Errorf("docs/reference/events.md does not tell of %q", awaited)
+			t.Errorf("docs/reference/events.md does not mention %q", awaited)
 		}
 	}
 }

@@ -28,11 +28,11 @@ func TestNobodyElseBeginsALineOfAnError(t *testing.T) {
 	set := regions.StatefulSetState{Name: "bank", Replicas: 1, CreateFailure: forged}
 	pod := regions.PodState{ID: id, UID: "u", Waiting: "ImagePullBackOff", WaitingMessage: forged, Image: forged}
 	all := map[string]error{
-		"a pod that is not made": judge(regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{set}}),
+		"a pod that is not created": judge(regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{set}}),
 		"a pod that cannot start": judge(regions.ClusterState{
 			Cluster: "e1", StatefulSets: []regions.StatefulSetState{set}, Pods: []regions.PodState{pod},
 		}),
-		"a command's last word": errors.New(lastLine("one\n" + strings.ReplaceAll(forged, "\n", "\r"))),
+		"a command's last output line": errors.New(lastLine("one\n" + strings.ReplaceAll(forged, "\n", "\r"))),
 		"a pause": errPaused((&execution{Work: Work{Topology: &regions.Topology{}}, plan: &planner.Plan{}}).paused(view{
 			states: map[string]regions.ClusterState{
 				"e1": {Record: regions.Record{Control: regions.Control{Pause: &regions.Pause{On: true, By: forged, At: now}}}},

@@ -17,14 +17,14 @@ func TestPartitionLetsGoTheTargetAlone(t *testing.T) {
 		want      int
 		refused   bool
 	}{
-		"lowered by one":               {"oon", 2, 1, 1, false},
-		"first of all":                 {"ooo", 3, 2, 2, false},
-		"low already":                  {"ooo", 2, 2, 2, false},
-		"left low: the rest held back": {"ooo", 0, 2, 2, false},
-		"left low, the rest updated":   {"nno", 0, 2, 0, false},
-		"left low in the middle":       {"oon", 0, 1, 1, false},
-		"a higher one is outdated too": {"noo", 3, 1, 0, true},
-		"the target has no pod":        {"on-", 3, 2, 2, false},
+		"lowered by one":                   {"oon", 2, 1, 1, false},
+		"first replica":                    {"ooo", 3, 2, 2, false},
+		"already lowered":                  {"ooo", 2, 2, 2, false},
+		"left low, the rest outdated":      {"ooo", 0, 2, 2, false},
+		"left low, the rest updated":       {"nno", 0, 2, 0, false},
+		"left low in the middle":           {"oon", 0, 1, 1, false},
+		"a higher ordinal is outdated too": {"noo", 3, 1, 0, true},
+		"the target has no pod":            {"on-", 3, 2, 2, false},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
