@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -46,7 +47,7 @@ func watch(file string) error {
 			return err
 		}
 	}
-	return f.Close()
+	return errors.Join(err, f.Close())
 }
 
 func seconds(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 } //nolint:mnd // milliseconds
@@ -100,5 +101,5 @@ func compile(command []string, file string) error {
 	if _, err := f.WriteString(line); err != nil { // at once: others write too
 		return err
 	}
-	return f.Close()
+	return errors.Join(err, f.Close())
 }
